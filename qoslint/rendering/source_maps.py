@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from itertools import chain, islice
+from itertools import chain
 from typing import NamedTuple
 
 from qoslint.core.findings import FieldPart, Location, SourceTextLookup
 from qoslint.core.grouping import group_by
 from qoslint.core.parallel import map_parallel
-from qoslint.core.serialization import compute_digest
 from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span, walk_fields
 from qoslint.gitops.flux.variable_uses import mask_variables, read_unsubstituted
 from qoslint.renderers.helm.sourcemap.locations import HelmFieldOrigin, trace_charts
@@ -229,23 +228,46 @@ def _find_in_generators(
     """Return the only element of a generator that has a key with this value, or None."""
     if not key or value is None:
         return None
-    candidates = _index_generators(document).get((key[-1], compute_digest(value)), ())
-    found = list(islice((path for path in candidates if path[-len(key) :] == key), 2))
-    return LocationQuery(document, found[0]) if len(found) == 1 else None
+    found: list[FieldPath] = []
+    for owners, field, item in _index_generators(document).get(_get_index_key(key, value), ()):
+        if item == value:
+            paths = ((*owner, *field) for owner in owners)
+            found += [path for path in paths if path[-len(key) :] == key]
+        if len(found) > 1:
+            return None
+    return LocationQuery(document, found[0]) if found else None
+
+
+class _GeneratorField(NamedTuple):
+    owners: Sequence[FieldPath]
+    """Where `path` starts: at the generators, or at the copies of a string."""
+    path: FieldPath
+    value: object
+
+
+def _get_index_key(path: FieldPath, value: object) -> Hashable:
+    return path[-1], None if isinstance(value, dict | list) else value
 
 
 @lru_cache(maxsize=8)
 def _index_generators(
     document: Document | InvalidDocument,
-) -> Mapping[tuple[str | int, str], Sequence[FieldPath]]:
-    """Return the paths in the generators and their strings, by the last key and the value."""
+) -> Mapping[Hashable, Sequence[_GeneratorField]]:
+    """Index the fields of the generators and, once for all of its copies, those of each string."""
     generators = LocationQuery(document, ("spec", "generators"))
-    index, strings = defaultdict(list), StringReader()
-    for path, item in walk_fields(get_at_path(generators.data, generators.path), generators.path):
-        is_block = isinstance(item, str) and "\n" in item and strings.spend_budget(item)
-        for field, value in walk_fields(parse_if_text(item), path) if is_block else [(path, item)]:
-            index[field[-1], compute_digest(value)].append(field)
-    return index
+    fields, copies, strings = [], defaultdict(list), StringReader()
+    for path, item in walk_fields(get_at_path(generators.data, generators.path)):
+        if isinstance(item, str) and "\n" in item:
+            copies[item].append((*generators.path, *path))
+        else:
+            fields.append(_GeneratorField([generators.path], path, item))
+    for text, owners in copies.items():
+        if strings.spend_budget(text):
+            # Two copies are enough to show that a field is not the only one.
+            fields += [
+                _GeneratorField(owners[:2], *item) for item in walk_fields(parse_if_text(text))
+            ]
+    return group_by(fields, lambda field: _get_index_key(field.path, field.value))
 
 
 def locate_deployer_field(owner: LocationQuery, path: FieldPath, part: FieldPart) -> Location:

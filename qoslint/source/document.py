@@ -314,7 +314,20 @@ def load_yaml(text: str) -> object:
     return loader.load_document(text).value
 
 
-_load_first_document = lru_cache(maxsize=1024)(loader.load_document)
+@lru_cache(maxsize=10_000)
+def _try_load_cached(text: str, max_aliased: int | None) -> LoadResult | YamlError:
+    try:
+        return loader.load_document(text, max_aliased)
+    except YamlError as error:
+        return type(error)(error.message, error.position)  # A traceback would keep the parser.
+
+
+def _load_cached(text: str, max_aliased: int | None = None) -> LoadResult:
+    """Parse a text once, even if it is invalid. Aliases and the releases of a chart repeat it."""
+    loaded = _try_load_cached(text, max_aliased)
+    if isinstance(loaded, YamlError):
+        raise type(loaded)(loaded.message, loaded.position)
+    return loaded
 
 
 def try_load_yaml(text: str) -> object:
@@ -327,13 +340,13 @@ def try_load_yaml(text: str) -> object:
 
 def load_yaml_cached(text: str) -> object:
     """Like `load_yaml`, for texts that recur, such as chart values. Do not mutate the result."""
-    return _load_first_document(text).value
+    return _load_cached(text).value
 
 
 def has_ignored_content(text: str) -> bool:
     """Return whether `load_yaml` succeeds, but drops a repeated key or a further document."""
     try:
-        return bool(_load_first_document(text).warnings)
+        return bool(_load_cached(text).warnings)
     except YamlError:
         return False
 
@@ -501,10 +514,6 @@ def _parse_chunk(
         for position, message, duplicate_key in loaded.warnings
     )
     return Document(source, number, chunk.line, loaded.value, notices, chunk.start, chunk.end)
-
-
-# The same document recurs in different streams, such as the releases of a chart.
-_load_cached = lru_cache(maxsize=10_000)(loader.load_document)
 
 
 def _get_character_span(chunk: _Chunk, position: Position) -> Span:

@@ -18,7 +18,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Sequence
-from functools import cached_property, lru_cache
+from functools import cache, cached_property, lru_cache
 from typing import NamedTuple
 
 from qoslint.core.span import FieldPath, split_lines, walk_fields
@@ -140,19 +140,21 @@ class StringReader:
     """A parser for the strings of one file, which share one budget for aliases.
 
     An alias can repeat a string that has aliases itself, so a budget for each string would allow
-    millions of values in a few hundred bytes.
+    millions of values in a few hundred bytes. Equal strings give the same `Fragment`, so a caller
+    can remember what it found in one.
     """
 
     def __init__(self) -> None:
         """Start with the whole budget."""
         self._budget = AliasBudget()
+        self._parse = cache(parse_fragment)
         self.has_skipped = False
         """Whether a document was left out, because its aliases exceed the budget."""
 
     def read(self, text: str, content: TextRange | None = None) -> Iterator[tuple[int, Fragment]]:
         """Yield each valid document of a string, with its offset. See `split_string`."""
         for start, end in split_string(text, content):
-            fragment = parse_fragment(text[start:end])
+            fragment = self._parse(text[start:end])
             if isinstance(fragment, YamlError):
                 self.has_skipped |= isinstance(fragment, AliasLimitError)
             elif fragment.aliased_nodes > self._budget.get_limit(fragment.text):

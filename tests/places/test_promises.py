@@ -10,7 +10,8 @@ import textwrap
 
 import pytest
 
-from tests.places.layouts import CHART_URL, GIT_URL, PLACES, build_chart
+from qoslint.source import loader
+from tests.places.layouts import CHART_URL, GIT_URL, PLACES, build_chart, nest
 from tests.remote.download.servers import pack
 
 pytestmark = pytest.mark.slow
@@ -180,8 +181,71 @@ def list_pairs():
     ]
 
 
-@pytest.mark.parametrize(("place", "name"), list_pairs())
-def test_promise_holds(project, server, place, name):
+@pytest.fixture(autouse=True)
+def chart_repository(project, server):
     server.add_chart("web", "1.0.0", pack(build_chart("web")))
     project.configure(allowHosts=["127.0.0.1"], mirrors={CHART_URL: server.url})
+
+
+@pytest.mark.parametrize(("place", "name"), list_pairs())
+def test_promise_holds(project, place, name):
     PROMISES[name](Place(project, PLACES[place]))
+
+
+COPIES = 40
+
+
+@pytest.fixture
+def reads(monkeypatch):
+    """Record each time that the list `[counted]` is parsed or walked."""
+    reads, read_sequence = [], loader._YamlDecoder._read_sequence
+
+    class CountedList(list):
+        def __iter__(self):
+            reads.append("walk")
+            return super().__iter__()
+
+        def __getitem__(self, index):
+            reads.append("walk")
+            return super().__getitem__(index)
+
+    def read(decoder):
+        items = read_sequence(decoder)
+        if items != ["counted"]:
+            return items
+        reads.append("parse")
+        return CountedList(items)
+
+    monkeypatch.setattr(loader._YamlDecoder, "_read_sequence", read)
+    return reads
+
+
+def list_places_with_strings():
+    places = ["element of a generator", "HelmRelease in a patch of Flux"]
+    if os.environ.get("QOSLINT_TEST_ALL_PLACES"):
+        places += [name for name, files in PLACES.items() if " |" in "".join(files.values())]
+    return sorted(set(places))
+
+
+@pytest.mark.parametrize("name", list_places_with_strings())
+def test_copies_of_a_string_are_not_read(project, reads, name):
+    place = Place(project, PLACES[name])
+    text = f"a: [counted] # {name}\nlimits: {{memory: '${{SIZE:=1Gi}}'}}\n"
+    strings = nest("patch: |", text) + nest("broken: |", f"{text}b: [\n")
+    copies = nest("a: &a", strings) + f"b: [{'*a, ' * COPIES}]\n"
+    findings = place.run_hook(BLOCK.replace("200Mi", "200m") + copies)
+    assert place.list_error_lines(findings) == {4}
+    assert len(reads) < COPIES
+
+
+@pytest.mark.parametrize("name", ["inline patch", "inline JSON patch, Argo CD", "ConfigMap"])
+def test_copies_of_a_list_entry_are_not_read(project, reads, name):
+    files = {}
+    for file, text in PLACES[name].items():
+        text = re.sub(r"(?s)- (target: .*)", r"- &a\n    \1" + "  - *a\n" * COPIES, text)
+        files[file] = re.sub(r"(?<=valuesFrom: \[)(.*})", r"&a \1" + ", *a" * COPIES, text)
+    assert files != PLACES[name]
+    place = Place(project, files)
+    findings = place.run_hook(BLOCK.replace("200Mi", "200m") + "args: [counted]\n")
+    assert place.list_error_lines(findings) == {4}
+    assert 0 < len(reads) < COPIES

@@ -84,6 +84,16 @@ def test_parameter_of_a_generator_is_not_replaced(project, home, key, size):
     assert "memory: '{{ .size }}'" in fix_everything(project, home.root / "top.txt")
 
 
+def test_equal_strings_of_two_elements_are_not_taken_for_the_first(project):
+    values = nest("values: |", BLOCK % "200m")
+    text = layouts.format_set(SOURCE + "helm: {values: '{{ .values }}'}\n", element=values)
+    other = json.dumps({"app": "other", "values": BLOCK % "200m"})
+    start(
+        project, {**CHART, FILE: text.replace("  template:", f"          - {other}\n  template:")}
+    )
+    assert {line for line, _ in project.findings("QOS701")} == {"helm: {values: '{{ .values }}'}"}
+
+
 def test_template_patch_counts_only_where_its_condition_holds(project):
     def format_values(size):
         return nest("helm:", nest("valuesObject:", BLOCK % size))

@@ -36,7 +36,7 @@ from qoslint.k8s.api.quantity import (
     quantity_from_nanos,
 )
 from qoslint.renderers.parsing import name_values_kind
-from qoslint.source.document import load_yaml
+from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
 
 _MAX_STEPS = 200_000
@@ -415,7 +415,7 @@ class Interpreter:
             raise ModelError("contains a placeholder", value)
         embedded = (value.path, ()) if value.path else None
         try:
-            return Value(load_yaml(text) if text.strip() else None, embedded=embedded)
+            return Value(load_yaml_cached(text) if text.strip() else None, embedded=embedded)
         except YamlError as error:
             raise ModelError("must be valid YAML", value) from error
 

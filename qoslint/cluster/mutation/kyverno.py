@@ -31,7 +31,7 @@ from qoslint.cluster.mutation.mutations import (
 from qoslint.cluster.mutation.preconditions import match_preconditions
 from qoslint.core.fields import Fields, as_list, as_mapping, as_str, as_string_map
 from qoslint.core.span import get_at_path, omit_fields
-from qoslint.source.document import load_yaml
+from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
 
 KYVERNO_KINDS = (("kyverno.io", "ClusterPolicy"), ("kyverno.io", "Policy"))
@@ -272,7 +272,7 @@ def _read_json_patch(text: str) -> Iterator[FieldWrite]:
     # An unquoted variable is not valid YAML, and one in a path may contain slashes.
     masked = re.sub(r"\{\{[^{}]*\}\}", "$(variable)", text)
     try:
-        operations = load_yaml(masked)
+        operations = load_yaml_cached(masked)
     except YamlError as error:
         raise UnsupportedMutationError from error
     if not isinstance(operations, list):

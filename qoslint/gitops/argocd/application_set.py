@@ -57,7 +57,7 @@ from qoslint.renderers.errors import TemplateError
 from qoslint.renderers.helm.values import merge_maps
 from qoslint.renderers.secrets import iter_scalars
 from qoslint.renderers.target import UnresolvedTarget
-from qoslint.source.document import load_yaml
+from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import join_under_root
 
@@ -401,7 +401,7 @@ def _apply_template_patch(data: Fields, patch: str, template: str) -> Fields:
     The patch cannot change the project (controllers/template applyTemplatePatch).
     """
     try:
-        change = load_yaml(patch)
+        change = load_yaml_cached(patch)
     except YamlError as error:
         message = f"templatePatch is not valid YAML: {error.message}"
         # A loop or a condition moves the lines of the output.

@@ -69,7 +69,7 @@ from qoslint.renderers.parsing import has_setting
 from qoslint.renderers.records import ChartSpec, HelmParameter, ValuesLayer, build_chart_remote
 from qoslint.renderers.secrets import UNKNOWN_VALUE, mask_encrypted_values, read_data_entries
 from qoslint.renderers.target import PostRenderer, RenderTarget, UnresolvedRelease, UnresolvedTarget
-from qoslint.source.document import LocationQuery, load_yaml
+from qoslint.source.document import LocationQuery, load_yaml_cached
 from qoslint.source.loader import YamlError
 from qoslint.source.paths import secure_join
 from qoslint.source.remote import is_mounted
@@ -180,7 +180,7 @@ def _build_entry_layer(data_object: DataObject, name: str) -> ValuesLayer:
 def _load_entry(data_object: DataObject, name: str, obj: GitOpsObject, number: int) -> Fields:
     text = data_object.entries[name]
     try:
-        return as_mapping(load_yaml(text))
+        return as_mapping(load_yaml_cached(text))
     except YamlError as error:
         message = f"key '{name}' of {data_object.object.title} is not valid YAML: {error.message}"
         doubts = find_variable_doubts(text)

@@ -12,7 +12,7 @@ So the uses are searched in the text before substitution.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -42,6 +42,7 @@ _RESOURCE = re.compile("cpu|memory|storage|hugepages|gpu")
 """Under other keys, `limits` and the like may be about anything."""
 _CLASS_FIELDS = ("priorityclassname", "runtimeclassname")
 _MAX_DEPTH = 50
+_MAX_STRING_DEPTH = 8
 
 
 class VariableUse(NamedTuple):
@@ -95,18 +96,30 @@ def iter_variable_uses(
 
 
 def _iter_settings(
-    value: object, path: FieldPath, strings: StringReader
+    value: object, path: FieldPath, strings: StringReader, depth: int = 0
 ) -> Iterator[tuple[FieldPath, str]]:
     """Yield the quantities and classes that have an expression, even in Helm values or a patch."""
     if isinstance(value, dict | list):
         for key, item in iter_children(value):
-            yield from _iter_settings(item, (*path, key), strings)
+            yield from _iter_settings(item, (*path, key), strings, depth)
     elif isinstance(value, str) and "${" in value:
         parent, key = map(str, ("", "", *path)[-2:])
         is_quantity = parent in _RESOURCE_LISTS and _RESOURCE.search(key)
         if is_quantity or key.lower().endswith(_CLASS_FIELDS):
             yield path, value
-        elif "\n" in value and len(path) < _MAX_DEPTH:
-            for _, document in strings.read(value):
-                for _, text in _iter_settings(as_mapping(document.data), path, strings):
-                    yield path, text
+        elif "\n" in value and len(path) < _MAX_DEPTH and depth < _MAX_STRING_DEPTH:
+            root = (key,) if key in _RESOURCE_LISTS else ()
+            for text in _list_string_settings(value, root, strings, depth + 1):
+                yield path, text
+
+
+@lru_cache(maxsize=10_000)  # Aliases can repeat a string.
+def _list_string_settings(
+    text: str, root: FieldPath, strings: StringReader, depth: int
+) -> Sequence[str]:
+    """Return the distinct settings in a string. `depth` counts it and the strings around it."""
+    found = []
+    for _, document in strings.read(text):
+        settings = _iter_settings(as_mapping(document.data), root, strings, depth)
+        found += [setting for _, setting in settings]
+    return tuple(dict.fromkeys(found))

@@ -13,22 +13,23 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
 
 from qoslint.core.fields import as_list, as_mapping
 from qoslint.core.findings import LossKind, LostValues
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
-from qoslint.renderers.kustomize.patching.dropped import list_writes, locate_patch_field
+from qoslint.renderers.kustomize.patching.dropped import iter_applied_writes, locate_patch_field
 from qoslint.renderers.kustomize.patching.markers import Patch
 from qoslint.renderers.kustomize.patching.writes import (
     Effect,
     NamedPath,
     build_setting,
     get_named_field,
-    iter_settings,
     translate_path,
 )
 from qoslint.renderers.parsing import select_settings
 from qoslint.renderers.records import DiscardingPatchKey, OverriddenSetting
+from qoslint.source.document import Document
 from qoslint.source.locations import RepeatedKey, find_repeated_keys
 
 _OPERATION_FIELDS = ("op", "path", "from", "value")
@@ -43,8 +44,16 @@ def iter_discarding_keys(patch: Patch) -> Iterator[DiscardingPatchKey]:
     """
     if patch.document is None:
         return
+    for path, lost in _list_losses(patch.document):
+        if lost.values:
+            settings = tuple(sorted(lost.values, key=str))
+            yield DiscardingPatchKey(path, lost.kind, settings, locate_patch_field(patch, path))
+
+
+@lru_cache(maxsize=10_000)  # The copies of a patch share a document.
+def _list_losses(patch: Document) -> Sequence[tuple[FieldPath, LostValues]]:
     kept = -1 if isinstance(patch.data, list) else 0
-    repeated = find_repeated_keys(patch.document)
+    repeated = find_repeated_keys(patch)
     found = []
     for key in repeated:
         discarded = select_settings(key.list_discarded(kept)) or _list_first_value(key, repeated)
@@ -58,10 +67,7 @@ def iter_discarding_keys(patch: Patch) -> Iterator[DiscardingPatchKey]:
                     fields.append((tuple(str(operation.get("path")).split("/")), content))
                 values = _list_stray_settings(fields)
                 found.append(((index, name), LostValues(LossKind.UNKNOWN_FIELD, values)))
-    for path, lost in found:
-        if lost.values:
-            settings = tuple(sorted(lost.values, key=str))
-            yield DiscardingPatchKey(path, lost.kind, settings, locate_patch_field(patch, path))
+    return found
 
 
 def _list_first_value(
@@ -100,14 +106,14 @@ class OverrideSearch:
     def add_object(self, source: object, built: object, applied: Mapping[int, Patch]) -> None:
         """Record what an object gets. `applied` has the patches that selected it, in order."""
         writers: dict[NamedPath, list[tuple[int, FieldPath, object]]] = {}
-        for number, patch in applied.items():
-            for write in list_writes(patch, source, built):
+        for number, writes in iter_applied_writes(applied, source, built):
+            for write in writes:
                 # The other writes of a strategic merge patch repeat parts of the first.
-                is_part = isinstance(patch.data, dict) and write.path != ()
+                is_part = isinstance(applied[number].data, dict) and write.path != ()
                 if is_part or write.effect is Effect.REMOVE:
                     continue
                 root = (write.field[0], "value") if write.field else ()
-                for path, value in iter_settings(write.value, write.path):
+                for path, value in write.settings:
                     field = (*root, *translate_path(write.value, path[len(write.path) :]))
                     writers.setdefault(path, []).append((number, field, value))
 

@@ -13,7 +13,7 @@ text of those patches is read only to find the one that replaced it, and whether
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 from qoslint.core.errors import format_suggestion_sentence
 from qoslint.core.fields import as_list, get_field, get_str
@@ -26,11 +26,11 @@ from qoslint.renderers.kustomize.patching.writes import (
     Effect,
     NamedPath,
     Write,
+    build_root_write,
     build_setting,
     get_named_field,
     is_custom_resource,
     iter_all_settings,
-    iter_settings,
     iter_writes,
 )
 from qoslint.renderers.kustomize.sourcemap.leaves import InputDocument, locate_input_field
@@ -49,14 +49,14 @@ def iter_dropped_settings(
 
     `applied` has the patches that selected the object, in order.
     """
-    settings = dict(iter_all_settings(source, (), strings))
+    settings = dict(iter_all_settings(build_root_write(source), strings))
     culprits: dict[NamedPath, tuple[int, Write]] = {}
     replacing = {Effect.REPLACE}
     if is_custom_resource(built):
         replacing.add(Effect.REPLACE_IF_CUSTOM)
-    for number, patch in applied.items():
-        for write in list_writes(patch, source, built):
-            written = dict(iter_all_settings(write.value, write.path, strings))
+    for number, patch_writes in iter_applied_writes(applied, source, built):
+        for write in patch_writes:
+            written = dict(iter_all_settings(write, strings))
             for path in [path for path in settings if path[: len(write.path)] == write.path]:
                 if write.effect is Effect.REMOVE:
                     del settings[path]
@@ -68,7 +68,7 @@ def iter_dropped_settings(
 
     lost: dict[tuple[int, NamedPath, NamedPath], list[PatchSetting]] = defaultdict(list)
     writes = {}
-    kept = iter_all_settings(built, (), strings) if culprits else ()
+    kept = iter_all_settings(build_root_write(built), strings) if culprits else ()
     remaining = {_identify_setting(path) for path, _ in kept}
     for path, (number, write) in culprits.items():
         is_gone = get_named_field(built, path) is None and _identify_setting(path) not in remaining
@@ -94,14 +94,26 @@ def iter_dropped_settings(
         )
 
 
-def list_writes(patch: Patch, source: object, built: object) -> list[Write]:
+def iter_applied_writes(
+    applied: Mapping[int, Patch], source: object, built: object
+) -> Iterator[tuple[int, Sequence[Write]]]:
+    """Yield the number of each patch of an object, and its writes. Equal patches are read once."""
+    distinct = {patch.text: patch for patch in applied.values()}
+    writes = {text: _list_writes(patch, source, built) for text, patch in distinct.items()}
+    for number, patch in applied.items():
+        yield number, writes[patch.text]
+
+
+def _list_writes(patch: Patch, source: object, built: object) -> Sequence[Write]:
     """Name the indexes of a JSON patch by the order under which its amounts are in the output.
 
     The orders differ if an earlier or a later patch adds or removes a container.
     """
+    if not isinstance(patch.data, list):
+        return patch.writes
 
     def count_applied(writes: list[Write]) -> int:
-        settings = (item for write in writes for item in iter_settings(write.value, write.path))
+        settings = (item for write in writes for item in write.settings)
         return sum(get_named_field(built, path) == value for path, value in settings)
 
     return max(([*iter_writes(patch.data, obj)] for obj in (built, source)), key=count_applied)

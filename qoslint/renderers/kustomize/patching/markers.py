@@ -22,6 +22,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
 from itertools import count
 from typing import NamedTuple
 from uuid import uuid4
@@ -181,15 +182,21 @@ def _parse_entry(
     """Yield the `target`, `text`, `document` and `writes` of each patch in an entry."""
     file = join_path(directory, get_str(entry, "path")) if get_str(entry, "path") else ""
     text = (read(file) or "") if file else get_str(entry, text_key)
-    documents = [item for item in parse_valid_documents(file, text) if item.data]
+    documents = _parse_patch(file, text)
     target = get_field(entry, "target")
     if isinstance(target, dict):
-        document = documents[0] if documents else None
-        yield target, text, document, [*iter_writes(document.data)] if document else []
+        document, writes = documents[0] if documents else (None, [])
+        yield target, text, document, writes
     elif not get_field(entry, "options"):  # One document may rename the object of the next.
-        for item in documents:
+        for item, writes in documents:
             if get_str(item.data, "metadata", "name"):
-                yield None, item.text, item, [*iter_writes(item.data)]
+                yield None, item.text, item, writes
+
+
+@lru_cache(maxsize=10_000)  # Aliases can repeat a patch.
+def _parse_patch(file: str, text: str) -> Sequence[tuple[Document, list[Write]]]:
+    documents = parse_valid_documents(file, text)
+    return [(item, [*iter_writes(item.data)]) for item in documents if item.data]
 
 
 def select_marked(patches: Sequence[Patch], inputs: BuildInputs, read: TextReader) -> list[Patch]:

@@ -123,5 +123,5 @@ def _index_selected_objects(texts: Sequence[str]) -> Mapping[int, list[tuple[str
 
 
 def _list_settings(patch: Patch, strings: StringReader) -> tuple[PatchSetting, ...]:
-    found = (iter_all_settings(write.value, write.path, strings) for write in patch.writes)
+    found = (iter_all_settings(write, strings) for write in patch.writes)
     return tuple(dict.fromkeys(build_setting(*item) for item in chain.from_iterable(found)))

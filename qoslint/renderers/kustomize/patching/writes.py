@@ -7,16 +7,18 @@ A path names a list item by its `name`, or else by its index:
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from enum import Enum, auto
-from typing import NamedTuple, TypeAlias
+from functools import cached_property, lru_cache
+from typing import TypeAlias
 
 from qoslint.core.fields import get_field, get_str
 from qoslint.core.span import FieldPath, walk_fields
 from qoslint.core.text import truncate
 from qoslint.renderers.parsing import has_setting, is_setting_path
 from qoslint.renderers.records import PatchSetting
-from qoslint.source.embedded import StringReader
+from qoslint.source.embedded import Fragment, StringReader
 
 NamedPath: TypeAlias = tuple[str, ...]
 
@@ -36,7 +38,8 @@ class Effect(Enum):
     """They are gone, and the patch says so."""
 
 
-class Write(NamedTuple):
+@dataclass(frozen=True)
+class Write:
     """A value that a patch puts at a path, and the `field` of the patch that does so."""
 
     path: NamedPath
@@ -44,12 +47,27 @@ class Write(NamedTuple):
     effect: Effect
     field: FieldPath
 
+    @cached_property
+    def settings(self) -> Sequence[tuple[NamedPath, object]]:
+        """The settings in the value. All copies of a patch share its writes, and so this search."""
+        return tuple(iter_settings(self.value, self.path))
+
+    @cached_property
+    def inline_patches(self) -> Sequence[tuple[NamedPath, str]]:
+        """The path and text of each inline patch in the value, as a HelmRelease can have."""
+        found = []
+        for field, text in walk_fields(self.value):
+            if field[-1] == INLINE_PATCH and isinstance(text, str):
+                steps = (step if isinstance(step, str) else f"[{step}]" for step in field)
+                found.append(((*self.path, *steps), text))
+        return found
+
     @property
     def has_setting(self) -> bool:
         """Whether it sets or removes a setting."""
         if self.effect is Effect.REMOVE and not _RESOURCE_KEYS.isdisjoint(self.path[-1:]):
             return self.value != {}  # Merging `resources: {}` changes nothing.
-        return is_setting_path(self.path) or any(iter_settings(self.value, self.path))
+        return is_setting_path(self.path) or bool(self.settings)
 
 
 def iter_children(value: object) -> Iterator[tuple[str, str | int, object]]:
@@ -85,29 +103,36 @@ def iter_settings(value: object, path: NamedPath = ()) -> Iterator[tuple[NamedPa
         yield from iter_settings(item, (*path, step))
 
 
-def iter_all_settings(
-    value: object, path: NamedPath, strings: StringReader
-) -> Iterator[tuple[NamedPath, object]]:
-    """Yield the settings, and those of the inline patches that the value has, as a HelmRelease can.
+def build_root_write(value: object) -> Write:
+    """Return the write that merges a whole object."""
+    return Write((), value, Effect.KEEP, ())
+
+
+def iter_all_settings(write: Write, strings: StringReader) -> Iterator[tuple[NamedPath, object]]:
+    """Yield the settings of a write, and those of the inline patches in its value.
 
     The path of such a setting continues with `patch`, and then with its path in the patched object.
     """
-    yield from iter_settings(value, path)
-    for field, text in walk_fields(value):
-        if field[-1] == INLINE_PATCH and isinstance(text, str):
-            steps = tuple(step if isinstance(step, str) else f"[{step}]" for step in field)
-            for inner, setting in iter_settings_in_text(text, strings):
-                yield (*path, *steps, *inner), setting
+    yield from write.settings
+    for path, text in write.inline_patches:
+        for inner, setting in iter_settings_in_text(text, strings):
+            yield (*path, *inner), setting
 
 
 def iter_settings_in_text(text: str, strings: StringReader) -> Iterator[tuple[NamedPath, str]]:
     """Yield the settings that the text of a patch or of Helm values writes."""
     for _, document in strings.read(text) if has_setting(text) else ():
-        for write in iter_writes(document.data):
-            # The other writes of a strategic merge patch repeat parts of the first.
-            if isinstance(document.data, list) or not write.path:
-                for path, value in iter_settings(write.value, write.path):
-                    yield path, str(value)
+        yield from _list_fragment_settings(document)
+
+
+@lru_cache(maxsize=10_000)
+def _list_fragment_settings(document: Fragment) -> Sequence[tuple[NamedPath, str]]:
+    settings = []
+    for write in iter_writes(document.data):
+        # The other writes of a strategic merge patch repeat parts of the first.
+        if isinstance(document.data, list) or not write.path:
+            settings += [(path, str(value)) for path, value in write.settings]
+    return settings
 
 
 def build_setting(path: NamedPath, value: object) -> PatchSetting:
@@ -123,7 +148,7 @@ def iter_writes(patch: object, built: object = None) -> Iterator[Write]:
         for index, operation in enumerate(patch):
             yield from _iter_operation_writes(operation, (index,), built)
     else:
-        yield Write((), patch, Effect.KEEP, ())
+        yield build_root_write(patch)
         yield from _iter_merge_writes(patch, (), ())
 
 

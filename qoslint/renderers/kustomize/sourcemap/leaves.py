@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cache
-from itertools import islice
+from functools import cache, partial
+from itertools import chain, islice
 from pathlib import Path
 from typing import NamedTuple
 
@@ -26,6 +26,8 @@ ADDITIONS_FILE = ""
 """Placeholder file name for the additions of a GitOps controller."""
 
 _MAX_LEAVES = 400_000
+_MAX_COPIED_STEPS = 200_000
+"""The total length of the paths in the copies of strings. A usual patch has about 50 steps."""
 _SEARCHED_ROLES = frozenset(
     {
         InputRole.KUSTOMIZATION,
@@ -130,13 +132,9 @@ def collect_input_leaves(
     checkout: Path, inputs: BuildInputs, additions: Mapping[str, object]
 ) -> list[InputLeaf]:
     """Return the leaves of the manifests, patches, kustomizations, charts and additions."""
-    leaves = list(islice(_iter_template_leaves(checkout, inputs), _MAX_LEAVES))
-    for source in _iter_input_documents(checkout, inputs, additions):
-        for path, value in iter_leaf_values((), source.document.data):
-            leaves.append(InputLeaf(source, path, value))
-            if len(leaves) >= _MAX_LEAVES:
-                return leaves
-    return leaves
+    files = _iter_input_files(checkout, inputs, additions)
+    leaves = chain(_iter_template_leaves(checkout, inputs), _iter_document_leaves(files))
+    return list(islice(leaves, _MAX_LEAVES))
 
 
 def iter_leaf_values(path: FieldPath, value: object) -> Iterator[tuple[FieldPath, object]]:
@@ -153,20 +151,16 @@ def iter_leaf_values(path: FieldPath, value: object) -> Iterator[tuple[FieldPath
             yield current_path, current
 
 
-def _iter_input_documents(
+def _iter_input_files(
     checkout: Path, inputs: BuildInputs, additions: Mapping[str, object]
-) -> Iterator[InputDocument]:
+) -> Iterator[tuple[InputRole, Sequence[Document]]]:
     if additions:
         text = json.dumps(dict(additions), indent=1)
-        yield from _expand_inline_documents(parse_valid_documents(ADDITIONS_FILE, text))
+        yield InputRole.KUSTOMIZATION, parse_valid_documents(ADDITIONS_FILE, text)
     values = dict.fromkeys(_glob_chart_files(checkout, inputs, "values.yaml"), InputRole.VALUES)
     for file, role in {**inputs.files, **values}.items():
         content = read_checkout_file(checkout, file) if role in _SEARCHED_ROLES else None
-        documents = parse_valid_documents(file, content or "")
-        if role in _INLINE_YAML_ROLES:
-            yield from _expand_inline_documents(documents)
-        else:
-            yield from map(InputDocument, documents)
+        yield role, parse_valid_documents(file, content or "")
 
 
 def _glob_chart_files(checkout: Path, inputs: BuildInputs, pattern: str) -> Iterator[str]:
@@ -195,20 +189,40 @@ def _parse_scalar(quote: str, value: str) -> object:
     return value if quote else resolve_plain_scalar(value)
 
 
-def _expand_inline_documents(documents: Iterable[Document]) -> Iterator[InputDocument]:
-    """Yield the documents of a file and, recursively, the documents embedded in their strings."""
-    strings, parse = StringReader(), cache(parse_valid_documents)
-    pending = [InputDocument(document) for document in documents][::-1]
-    while pending:
-        current = pending.pop()
-        yield current
-        for path, value in iter_leaf_values((), current.document.data):
-            if isinstance(value, str) and _may_be_yaml(value) and strings.spend_budget(value):
-                pending.extend(
-                    InputDocument(inline, (current, path))
-                    for inline in parse(current.file, value)
-                    if isinstance(inline.data, dict | list)
-                )
+def _iter_document_leaves(
+    files: Iterable[tuple[InputRole, Sequence[Document]]],
+) -> Iterator[InputLeaf]:
+    """Yield the leaves of each document and, recursively, of the documents in its strings.
+
+    A string is read once. Its copies need leaves too, because equal patches can have different
+    targets, but aliases can make any number of copies.
+    """
+    steps_left = _MAX_COPIED_STEPS
+    for role, documents in files:
+        parse = cache(partial(_parse_string, StringReader()))
+        leaves: dict[Document, list[tuple[FieldPath, object]]] = {}
+        pending = [InputDocument(document) for document in reversed(documents)]
+        while pending:
+            source = pending.pop()
+            document = source.document
+            if document not in leaves:
+                leaves[document] = list(islice(iter_leaf_values((), document.data), _MAX_LEAVES))
+            elif steps_left > 0:
+                steps_left -= sum(len(path) for path, _ in leaves[document])
+            else:
+                continue
+            for path, value in leaves[document]:
+                yield InputLeaf(source, path, value)
+                if role in _INLINE_YAML_ROLES and isinstance(value, str):
+                    for inline in parse(source.file, value):
+                        pending.append(InputDocument(inline, (source, path)))
+
+
+def _parse_string(strings: StringReader, file: str, text: str) -> list[Document]:
+    if not (_may_be_yaml(text) and strings.spend_budget(text)):
+        return []
+    documents = parse_valid_documents(file, text)
+    return [item for item in documents if isinstance(item.data, dict | list)]
 
 
 def _may_be_yaml(text: str) -> bool:

@@ -147,9 +147,13 @@ def lowest(session: nox.Session) -> None:
 
 
 def _test_source_archive(session: nox.Session, python: Path, resolution: str) -> None:
-    """Unpack the source archive, and use only that, in a new environment."""
-    with tempfile.TemporaryDirectory() as directory:
+    """Unpack the source archive, and use only that, in a new environment.
+
+    As on some contributors' machines, the path has a space, and Git is told to sign commits.
+    """
+    with tempfile.TemporaryDirectory(prefix="source archive ") as directory:
         root, venv = Path(directory), Path(directory, "venv")
+        (root / ".gitconfig").write_text("[commit]\ngpgSign = true\n[gpg]\nprogram = false\n")
         session.run("uv", "build", "--quiet", "--sdist", f"--out-dir={root}")
         [archive] = root.glob("*.tar.gz")
         shutil.unpack_archive(archive, root, filter="data")
@@ -166,7 +170,9 @@ def _test_source_archive(session: nox.Session, python: Path, resolution: str) ->
             session.run(
                 *install, "--compile-bytecode", f"--resolution={resolution}", "--group=test"
             )
-            session.run(venv / "bin/python", "-m", "pytest", "-q", *session.posargs)
+            session.run(
+                venv / "bin/python", "-m", "pytest", "-q", *session.posargs, env={"HOME": directory}
+            )
             # The generated reference pages have the help texts of the newest Click.
             session.run(*install, "--upgrade", "--group=docs")
             session.run(venv / "bin/python", "-m", "mkdocs", "build", "--strict")

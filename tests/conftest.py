@@ -41,6 +41,15 @@ _SCRUBBED_VARIABLES = (
 )
 _CACHE_IDS = itertools.count()
 _MAX_OPEN_FILES = 100
+# Unless these files are named, Git reads them from ~/.config/git.
+_GIT_CONFIG = f"""\
+[core]
+excludesFile = {os.devnull}
+attributesFile = {os.devnull}
+[user]
+name = Ada
+email = ada@example.org
+"""
 
 
 def _remember(patch, module, name, known_calls):
@@ -60,6 +69,21 @@ def inspect_installation_once():
     directories = [(Path(entry),) for entry in sys.path]
     with pytest.MonkeyPatch.context() as patch:
         _remember(patch, plugin_loader, "_may_have_plugin", directories)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def isolate_git(tmp_path_factory):
+    """Hide the Git configuration of the user and the system, and the variables of a Git hook."""
+    config = tmp_path_factory.mktemp("git") / "config"
+    config.write_text(_GIT_CONFIG, "utf-8")
+    with pytest.MonkeyPatch.context() as patch:
+        for name in list(os.environ):
+            if name.startswith("GIT_") and name != "GIT_EXEC_PATH":
+                patch.delenv(name)
+        patch.setenv("GIT_CONFIG_GLOBAL", str(config))
+        patch.setenv("GIT_CONFIG_NOSYSTEM", "1")
+        patch.setenv("GIT_ATTR_NOSYSTEM", "1")
         yield
 
 
@@ -106,7 +130,7 @@ class Repository:
 
     def commit(self):
         git = ["git", "-c", "user.name=Test", "-c", "user.email=test@example.com"]
-        for command in ("init -q", "add -A", "commit -q --no-gpg-sign --no-verify -m change"):
+        for command in ("init -q", "add -A", "commit -q -m change"):
             subprocess.run([*git, *command.split()], cwd=self.root, check=True)
         return self
 

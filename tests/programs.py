@@ -2,6 +2,7 @@
 
 import os
 import platform
+import shlex
 import shutil
 import sys
 from pathlib import Path
@@ -13,6 +14,9 @@ _MUST_HAVE_ALL = bool(os.environ.get("CI")) and (sys.platform, platform.machine(
     "linux",
     "x86_64",
 )
+
+PYTHON = shlex.quote(sys.executable)
+"""This interpreter, as a word of a shell command."""
 
 
 def require(found, name):
@@ -32,3 +36,9 @@ def require_program(name):
 def require_variable(name):
     """Return the value of a variable with which `nox -s slow` locates a program."""
     return require(os.environ.get(name), f"${name}")
+
+
+def write_python_program(path, code):
+    """Write an executable script. A shell starts Python, because `#!` allows no space in a path."""
+    path.write_text(f'#!/bin/sh\nexec {PYTHON} -c {shlex.quote(code)} "$@"\n', "utf-8")
+    path.chmod(0o755)

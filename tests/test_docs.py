@@ -17,7 +17,7 @@ from qoslint.source.document import load_yaml
 
 ROOT = Path(__file__).parent.parent
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
-GIT = "git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false"
+GIT = "git -c user.name=a -c user.email=a@example.org"
 
 
 def for_each_block(info):

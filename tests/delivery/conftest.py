@@ -84,7 +84,7 @@ class ActionRunner:
         script = self.temp / "script.sh"
         script.write_text(step["run"], "utf-8")
         inherited = ("PATH", "HOME", "LANG", "XDG_CACHE_HOME", "PYTHONPATH", "GIT_CONFIG_GLOBAL")
-        inherited += ("SSL_CERT_FILE",)
+        inherited += ("GIT_CONFIG_NOSYSTEM", "SSL_CERT_FILE")
         result = subprocess.run(
             ["bash", "--noprofile", "--norc", "-eo", "pipefail", str(script)],
             cwd=self.workspace / self._expand(step.get("working-directory", ".")),
@@ -217,14 +217,10 @@ class GitClone:
 
 
 @pytest.fixture
-def clone(workspace, monkeypatch, tmp_path):
-    """Create a repository that ignores the user's Git configuration."""
-    configuration = tmp_path / "gitconfig"
-    configuration.write_text("[user]\nname = Ada\nemail = ada@example.org\n", "utf-8")
-    for name in [key for key in os.environ if key.startswith(("GIT_", "PRE_COMMIT", "PREK"))]:
+def clone(workspace, monkeypatch):
+    """Create a repository that ignores the user's settings for pre-commit and prek."""
+    for name in [key for key in os.environ if key.startswith(("PRE_COMMIT", "PREK"))]:
         monkeypatch.delenv(name)
-    monkeypatch.setenv("GIT_CONFIG_GLOBAL", str(configuration))
-    monkeypatch.setenv("GIT_CONFIG_NOSYSTEM", "1")
     return GitClone(workspace)
 
 

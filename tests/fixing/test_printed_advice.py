@@ -20,7 +20,7 @@ from qoslint.core.style import Style
 from qoslint.reports.explain.text.workload import render_explanation
 from tests.builders import deployment
 from tests.fixing.builders import REMOTES, argo_application, copy_resources, parameter_set
-from tests.fixing.test_safety_property import ENVIRONMENTS, PROJECTS, draw_values_files
+from tests.fixing.random_projects import ENVIRONMENTS, PROJECTS, draw_values_files
 from tests.remote.download.builders import chart_spec, flux_source, release
 from tests.usage.snapshot.builders import HISTORY, PEAK, memory, snapshot
 

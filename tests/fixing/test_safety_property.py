@@ -12,7 +12,6 @@ QOSLINT_TEST_SIZING_PROJECTS=N tries N projects of each layout.
 
 import json
 import math
-import os
 import random
 from collections import Counter
 
@@ -23,6 +22,17 @@ from qoslint.analysis.side_effects import ClusterSizes
 from qoslint.k8s.api.quantity import parse_quantity
 from tests.builders import deployment
 from tests.fixing.builders import argo_application, autoscaler, copy_resources, plugin_set
+from tests.fixing.random_projects import (
+    ENVIRONMENTS,
+    NAMES,
+    PROJECTS,
+    UNITS,
+    VALUES,
+    draw_chart,
+    draw_resources,
+    draw_values,
+    draw_values_files,
+)
 from tests.gitops import flux_diff
 from tests.programs import require_variable
 from tests.remote.download.builders import chart_spec, flux_source, release
@@ -30,25 +40,7 @@ from tests.usage.snapshot.builders import HISTORY, KILL, limit_range, snapshot
 
 pytestmark = pytest.mark.slow
 
-PROJECTS = int(os.environ.get("QOSLINT_TEST_SIZING_PROJECTS", "6"))
-ENVIRONMENTS = ("dev", "staging", "prod")
-NAMES = ("web", "api")
-UNITS = {"cpu": "m", "memory": "Mi"}
 URL = "https://git.example/repo"
-VALUES = "{{ toJson .Values.resources }}"
-# The limit follows the request, so lowering one would lower the other.
-DERIVED = "{requests: {memory: {{ .Values.size }}}, limits: {memory: {{ .Values.size }}0}}"
-
-
-def draw_resources(rng):
-    resources = {}
-    for resource, unit in UNITS.items():
-        request = rng.choice([None, 100, 2000, 2000])
-        limit = rng.choice([None, request, (request or 500) * 2, 4000])
-        for section, amount in (("requests", request), ("limits", limit)):
-            if amount:
-                resources.setdefault(section, {})[resource] = f"{amount}{unit}"
-    return resources
 
 
 def draw_workloads(rng):
@@ -63,19 +55,6 @@ def draw_workloads(rng):
     if rng.random() < 0.2:
         texts.append(autoscaler(rng.choice(list(UNITS))))
     return "".join(texts)
-
-
-def draw_chart(rng):
-    templates = [deployment(name, rng.choice([VALUES, VALUES, VALUES, DERIVED])) for name in NAMES]
-    return {
-        "web/Chart.yaml": "apiVersion: v2\nname: web\nversion: 1.0.0\n",
-        "web/values.yaml": json.dumps({"size": 2 * 10**9, "resources": draw_resources(rng)}),
-        "web/templates/all.yaml": "".join(templates).replace(".Values.size", "int .Values.size"),
-    }
-
-
-def draw_values(rng):
-    return rng.choice([{"tier": "a"}, {"resources": draw_resources(rng)}])
 
 
 def draw_plain(rng):
@@ -100,17 +79,6 @@ def draw_overlays(rng):
             text += "patches: [{path: patch.yaml}]\n"
         files[f"overlays/{name}/kustomization.yaml"] = text
     return files
-
-
-def draw_values_files(rng):
-    files = {**draw_chart(rng), "common.yaml": json.dumps(draw_values(rng))}
-    environments = {}
-    for name in ENVIRONMENTS:
-        files[f"{name}.yaml"] = json.dumps(draw_values(rng))
-        layers = rng.choice([["common"], [name], ["common", name], [name, "common"]])
-        environments[name] = {"values": [f"/{layer}.yaml" for layer in layers]}
-    config = {"charts": [{"path": "web", "environments": environments}]}
-    return {**files, ".qoslint.yaml": json.dumps(config)}
 
 
 def draw_releases(rng):

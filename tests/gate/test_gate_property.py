@@ -695,7 +695,7 @@ class Checkout:
         subprocess.run(["git", *identity, *arguments], check=True, capture_output=True)
 
     def commit(self):
-        self.git("commit", "--no-gpg-sign", "--no-verify", "--message=A change.")
+        self.git("commit", "--message=A change.")
 
     def check(self, *arguments):
         """Return the exit status and the output."""

@@ -100,7 +100,7 @@ class TrappedRepository:
         result = subprocess.run(
             ["git", *arguments],
             cwd=self.root,
-            env={**os.environ, **names, "GIT_CONFIG_GLOBAL": os.devnull},
+            env={**os.environ, **names},
             input=stdin,
             capture_output=True,
             check=False,
@@ -133,7 +133,6 @@ class TrappedRepository:
 
 @pytest.fixture
 def trapped(tmp_path, monkeypatch):
-    monkeypatch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
     repository = TrappedRepository(tmp_path)
     monkeypatch.chdir(repository.root)
     return repository

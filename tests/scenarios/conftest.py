@@ -166,8 +166,6 @@ def check_files(repository):
 @pytest.fixture
 def history(repository, monkeypatch):
     """Create an isolated Git repository with reproducible commit IDs."""
-    monkeypatch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
-    monkeypatch.setenv("GIT_CONFIG_NOSYSTEM", "1")
     git_history = GitHistory(repository)
     git_history.git("init", "--quiet", "--initial-branch=main")
     monkeypatch.chdir(repository.root)

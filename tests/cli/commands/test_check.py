@@ -11,6 +11,7 @@ import pytest
 
 from qoslint import __version__
 from qoslint.core.schema import validate_json
+from tests.programs import PYTHON
 
 BEST_EFFORT_POD = """
 apiVersion: v1
@@ -218,7 +219,7 @@ def test_broken_pipe_is_not_an_error(repository):
     repository.write(
         {f"{number}.yaml": BEST_EFFORT_POD.replace("bare", f"p{number}") for number in range(300)}
     )
-    command = f"{sys.executable} -m qoslint check --fail-on never . | head -n 1"
+    command = f"{PYTHON} -m qoslint check --fail-on never . | head -n 1"
     result = subprocess.run(
         ["bash", "-o", "pipefail", "-c", command],
         cwd=repository.root, capture_output=True, text=True, check=False,
@@ -240,7 +241,7 @@ def test_broken_pipe_is_not_an_error(repository):
 def test_unusable_stream_is_reported_without_traceback(repository, redirection, expected_stderr):
     repository.write({"a.yaml": CLEAN_POD})
     result = subprocess.run(
-        ["bash", "-c", f"PYTHONUNBUFFERED= {sys.executable} -m qoslint check . {redirection}"],
+        ["bash", "-c", f"PYTHONUNBUFFERED= {PYTHON} -m qoslint check . {redirection}"],
         cwd=repository.root,
         capture_output=True,
         encoding="utf-8",
@@ -253,7 +254,7 @@ def test_unusable_stream_is_reported_without_traceback(repository, redirection, 
 def test_partial_write_to_unbuffered_stdout_is_reported(repository):
     repository.write({"a.yaml": REJECTED_POD})
     result = subprocess.run(
-        ["bash", "-c", f"ulimit -f 1; {sys.executable} -Bu -m qoslint check . -o sarif > out"],
+        ["bash", "-c", f"ulimit -f 1; {PYTHON} -Bu -m qoslint check . -o sarif > out"],
         cwd=repository.root, stderr=subprocess.PIPE, text=True, check=False,
     )  # fmt: skip
     assert result.returncode == 2
@@ -264,7 +265,7 @@ def test_partial_write_to_unbuffered_stdout_is_reported(repository):
 def test_closed_stdout_preserves_exit_status(repository):
     repository.write({"a.yaml": REJECTED_POD})
     result = subprocess.run(
-        ["bash", "-c", f"{sys.executable} -m qoslint check . >&-"],
+        ["bash", "-c", f"{PYTHON} -m qoslint check . >&-"],
         cwd=repository.root, stderr=subprocess.PIPE, text=True, check=False,
     )  # fmt: skip
     assert (result.returncode, result.stderr) == (1, "")

@@ -2,13 +2,12 @@
 
 import os
 import subprocess
-import sys
 
 import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from tests.programs import require_program
+from tests.programs import require_program, write_python_program
 
 MAIN = "import sys; sys.argv[0] = 'qoslint'; from qoslint.cli.main import main; main()"
 
@@ -60,8 +59,7 @@ def test_path_completion_is_delegated_to_shell(complete):
 def test_bash_completes_with_the_script(qoslint, tmp_path):
     script = qoslint("completion", "bash").stdout
     program = tmp_path / "qoslint"
-    program.write_text(f"#!{sys.executable}\n{MAIN}\n", "utf-8")
-    program.chmod(0o755)
+    write_python_program(program, MAIN)
     line = (
         "COMP_WORDS=(./qoslint check --select QOS103); COMP_CWORD=3; "
         '_qoslint_completion ./qoslint; printf "%s\\n" "${COMPREPLY[@]}"'

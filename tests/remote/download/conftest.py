@@ -27,6 +27,7 @@ def home(tmp_path_factory, monkeypatch, certificate):
         if name.lower().endswith("_proxy") or name.startswith(("HELM_", "DOCKER_", "XDG_CONFIG")):
             monkeypatch.delenv(name)
     monkeypatch.setenv("HOME", str(directory))
+    monkeypatch.delenv("GIT_CONFIG_GLOBAL")  # Tests write their own ~/.gitconfig.
     monkeypatch.setenv("HELM_CONFIG_HOME", str(directory / "helm"))
     for name in ("SSL_CERT_FILE", "GIT_SSL_CAINFO"):
         monkeypatch.setenv(name, str(certificate))

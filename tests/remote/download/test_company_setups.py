@@ -174,7 +174,6 @@ def test_only_the_remote_named_origin_allows_its_server(project, web, monkeypatc
 def test_a_change_cannot_supply_the_users_configuration(project, web, home, monkeypatch):
     monkeypatch.setenv("HOME", str(project.root))
     monkeypatch.delenv("HELM_CONFIG_HOME")
-    monkeypatch.delenv("GIT_CONFIG_GLOBAL", raising=False)
     monkeypatch.setenv("QOSLINT_ALLOW_HOSTS", "localhost:1")
     files = {
         ".config/helm/repositories.yaml": f"repositories: [{{name: a, url: '{web.url}'}}]",

@@ -1,7 +1,6 @@
 """Selection and invocation of the Helm renderer."""
 
 import os
-import sys
 from pathlib import Path
 from unittest import mock
 
@@ -11,6 +10,7 @@ from qoslint.renderers.helm import renderers
 from qoslint.renderers.helm.renderers import find_helm_renderer
 from qoslint.renderers.helm.rendering import render_charts
 from qoslint.renderers.records import ChartSpec, HelmRenderer
+from tests.programs import write_python_program
 from tests.renderers.conftest import get_unavailable_reason, write_files
 
 NOWHERE = Path("/nowhere")
@@ -25,14 +25,13 @@ def write_fake_helm(directory: Path, version: str) -> Path:
     """Write a fake helm that prints its arguments and environment variable names."""
     directory.mkdir(parents=True, exist_ok=True)
     path = directory / "helm"
-    path.write_text(
-        f"#!{sys.executable}\n"
+    write_python_program(
+        path,
         "import os, sys\n"
         f"if sys.argv[1] == 'version': print('v{version}+gabc')\n"
         "else: print('---\\n# Source: web/templates/a.yaml\\nargs:', sys.argv[1:], "
-        "'\\nenv:', sorted(os.environ))\n"
+        "'\\nenv:', sorted(os.environ))\n",
     )
-    path.chmod(0o755)
     return path
 
 

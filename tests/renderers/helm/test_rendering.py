@@ -19,6 +19,7 @@ from qoslint.renderers.records import (
     RenderedChart,
     ValuesLayer,
 )
+from tests.programs import write_python_program
 from tests.renderers.conftest import write_files
 
 CHART = ChartSpec("web", "r", "n", "1.36")
@@ -245,8 +246,7 @@ def test_chart_over_resource_limit_fails_alone(hostile, tmp_path, embedded_helm)
 @pytest.mark.slow
 def test_hanging_helm_times_out(tmp_path):
     program = tmp_path / "helm"
-    program.write_text(f"#!{sys.executable}\nimport time\ntime.sleep(60)\n")
-    program.chmod(0o755)
+    write_python_program(program, "import time; time.sleep(60)")
     write_files(tmp_path, make_chart("a: b\n"))
     error = render_expecting_error(
         tmp_path, HelmRenderer("path", "4.0.0", (str(program),)), seconds=1

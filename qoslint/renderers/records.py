@@ -347,6 +347,8 @@ class UnreadKey(NamedTuple):
     """The keys that the user has set for the same component, which apply instead."""
     open_keys: tuple[FieldPath, ...] = ()
     """If nothing is certain, the keys with an effect that may be for the same component."""
+    occupied_keys: tuple[FieldPath, ...] = ()
+    """As `open_keys`, for the keys that the user has set already."""
     has_own_templates: bool = False
     """Whether the repository maintains the templates that could read the key."""
     is_documented: bool = False

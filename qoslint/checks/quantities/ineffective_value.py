@@ -92,6 +92,7 @@ def _suggest_fix(unread: UnreadKey) -> str:
         keys = _join_keys(unread.alternatives)
         return f"The chart uses {keys} instead, which is set too. Move what you need there."
     owner = "volume" if is_volume_size(unread.key) else "container"
+    template = f"the template {unread.template}" if unread.template else "a template"
     sentences = []
     if unread.is_documented:
         reader = f"its template {unread.template} does" if unread.template else "its templates do"
@@ -101,8 +102,14 @@ def _suggest_fix(unread: UnreadKey) -> str:
         sentences.append(
             "To apply it, switch that part of the chart on, or unset the value that replaces it."
         )
+    elif unread.occupied_keys:
+        keys = _join_keys(unread.occupied_keys)
+        sentences.append(
+            f"If {keys}, which is already set, is for the same {owner}, move what you need there."
+        )
+        if unread.has_own_templates:
+            sentences.append(f"If the {owner} has no key yet, make {template} read this one.")
     elif unread.has_own_templates:
-        template = f"the template {unread.template}" if unread.template else "a template"
         sentences.append(f"To apply it, edit {template} so that the {owner} gets this value.")
     if unread.open_keys:
         keys = _join_keys(unread.open_keys)

@@ -409,13 +409,18 @@ SET = "server:\n  resources: {limits: {memory: 3Gi}}\n"
 SIDECAR = SET + textwrap.indent(nest("proxy:", MISPLACED), "  ")
 LAST_RESORT = "Remove it only if you do not need it."
 READ_IT = f"To apply it, edit a template so that the container gets this value. {LAST_RESORT}"
+IS_SET = "which is already set, is for the same container, move what you need there."
+MOVE_OR_READ = (
+    f"If `server.resources`, {IS_SET} If the container has no key yet, make a template read this "
+    f"one. {LAST_RESORT}"
+)
 
 
 @pytest.mark.parametrize(
     ("files", "advice"),
     [
-        (chart() | {"web/values-prod.yaml": SIDECAR}, READ_IT),
-        (chart(values=SIDECAR), READ_IT),
+        (chart() | {"web/values-prod.yaml": SIDECAR}, MOVE_OR_READ),
+        (chart(values=SIDECAR), MOVE_OR_READ),
         (
             chart(values=SIDECAR)
             | {
@@ -424,7 +429,7 @@ READ_IT = f"To apply it, edit a template so that the container gets this value. 
                 )
             }
             | {"web/values.yaml": "other: {}\n" + SIDECAR},
-            READ_IT,
+            MOVE_OR_READ,
         ),
         (
             chart(values=DEFAULTS + "vpa: {minAllowed: {cpu: 1}}"),
@@ -432,8 +437,7 @@ READ_IT = f"To apply it, edit a template so that the container gets this value. 
         ),
         (
             wrapper(nest("db:", SIDECAR)),
-            "No other key was found for this container, so patch the chart's output to apply it. "
-            + LAST_RESORT,
+            f"If `db.server.resources`, {IS_SET} {LAST_RESORT}",
         ),
         (
             wrapper(
@@ -448,8 +452,8 @@ READ_IT = f"To apply it, edit a template so that the container gets this value. 
                 values="{server: {}, metrics: {}}",
             )
             | {"web/values-prod.yaml": SET.replace("server", "metrics") + MISPLACED},
-            f"To apply it, edit the template web/templates/pod.yaml so that the container gets "
-            f"this value. {LAST_RESORT}",
+            f"If `metrics.resources`, {IS_SET} If the container has no key yet, make the template "
+            f"web/templates/pod.yaml read this one. {LAST_RESORT}",
         ),
         (
             wrapper(nest("db:", SET + MISPLACED)),
@@ -458,7 +462,7 @@ READ_IT = f"To apply it, edit a template so that the container gets this value. 
         ),
     ],
 )
-def test_advice_spares_set_keys_and_third_party_templates(repository, check, files, advice):
+def test_advice_names_set_keys_and_spares_third_party_templates(repository, check, files, advice):
     repository.write(files)
     [finding] = check()["findings"]
     assert finding["message"].endswith("because no template reads it.")

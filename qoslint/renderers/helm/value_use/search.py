@@ -266,7 +266,7 @@ class _Suggester:
         self._merged, self._values = loaded.merged, loaded.prepared.values
         self._steps = list(walk_steps(loaded.reads.steps))
         self._counts = Counter(parent for key in keys for parent in list_parent_paths(key))
-        self._destinations: dict[FieldPath, list[FieldPath]] = {}
+        self._destinations: dict[FieldPath, dict[FieldPath, FieldPath | None]] = {}
         self._own_charts = dict(iter_own_charts(self._tree))
         self._declared = dict(_iter_declared_settings(self._tree, self._own_charts))
         self._aliases: dict[FieldPath, list[str]] = {}
@@ -362,14 +362,20 @@ class _Suggester:
             elif is_meant_for(*pair, chart_names):
                 alternatives.append(occupant)
 
-        unset = self._list_unset_destinations(name, candidates)
-        open_keys = [other for other in unset if not self._is_for_another_container(unread, other)]
+        occupants = self._index_destinations(name, candidates)
+        possible = [item for item in occupants if not self._is_for_another_container(unread, item)]
+        open_keys = [other for other in possible if not occupants[other]]
         is_only_choice = set(open_keys) <= set(suggestions)
         if 0 < len(suggestions) <= _MAX_SUGGESTIONS and (is_certain or is_only_choice):
             return unread._replace(suggestions=tuple(suggestions))
         if unread.has_own_templates:  # A template can read it, so no other key is needed.
-            open_keys = [other for other in open_keys if is_related(name, other)]
-        return unread._replace(alternatives=tuple(alternatives), open_keys=tuple(open_keys))
+            possible = [other for other in possible if is_related(name, other)]
+        occupied = filter(None, map(occupants.get, possible[:_MAX_SUGGESTIONS]))
+        return unread._replace(
+            alternatives=tuple(alternatives),
+            open_keys=tuple(other for other in possible if not occupants[other]),
+            occupied_keys=tuple(dict.fromkeys(occupied)),
+        )
 
     def _is_for_another_container(self, unread: UnreadKey, destination: FieldPath) -> bool:
         name = unread.name
@@ -411,14 +417,17 @@ class _Suggester:
         is_single_value = name == unread.key == find_block(name) and bool(get_component(name[-1:]))
         return bool(component or is_single_value) and not is_related(name, destination)
 
-    def _list_unset_destinations(
+    def _index_destinations(
         self, name: FieldPath, candidates: Sequence[FieldPath]
-    ) -> list[FieldPath]:
-        """Return the same keys for all settings of a block, which share one finding."""
+    ) -> dict[FieldPath, FieldPath | None]:
+        """Return the keys to which a block could move, best first, each with its occupant.
+
+        They are the same for all settings of the block, which share one finding.
+        """
         if name not in self._destinations:
             keys = [key for key in self._keys if key[: len(name)] == name][:_MAX_SUGGESTED_KEYS]
             found = list_destinations(keys, name, candidates)
-            self._destinations[name] = [key for key in found if not self._find_occupant(name, key)]
+            self._destinations[name] = {key: self._find_occupant(name, key) for key in found}
         return self._destinations[name]
 
     def _list_aliased_keys(self, scope: FieldPath, key: FieldPath) -> list[FieldPath]:

@@ -30,7 +30,9 @@ _CAUSE = HelmCause("Flux refuses the output")
 _ADVICE = Advice(
     "Flux refuses a repeated key",
     "Remove one of the two from the template, or from your values if they add it. If the chart is "
-    "not yours, use a version of it that writes the key once.",
+    "not yours, use a version of it that writes the key once. Or add a patch to the first item of "
+    "the HelmRelease's `postRenderers`. In it, write each mapping that repeats a key in full, and "
+    "add `$patch: replace` to that mapping. `qoslint explain QOS901` has an example.",
 )
 
 

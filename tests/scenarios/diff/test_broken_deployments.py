@@ -149,6 +149,7 @@ def test_flux_refuses_a_repeated_key(judge, patches):
 
     assert list_places(errors) == [("QOS901", TEMPLATE, 10)]
     assert "`resources` twice" in errors[0]["message"]
+    assert "`$patch: replace`" in errors[0]["help"]
 
 
 @slow

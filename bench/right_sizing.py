@@ -35,8 +35,9 @@ from qoslint.usage.sizing import SIZED_RESOURCES, get_amounts
 from qoslint.usage.snapshot.collection import format_snapshot
 
 UNREQUESTED_USAGE = {"memory": 100 * 2**20, "cpu": 50}
-HELD_BACK = re.compile(r"(?m)^  (\S+ \S+?)(?: \[(.*)])?(?:: (\w+))? in (.*?)(?: \(has .*)?$")
-SNIPPET = re.compile(r"To resize (\S+ \S+?)(?: \[(.*)])? in (.*), merge this into (.*):\n((?s:.*))")
+HELD_BACK = re.compile(r"(?m)^  (\S+ \S+?)(?: \[(.*)])?(?:: (\w+))? in (.*?)(?: has .*)?$")
+SNIPPET = re.compile(r"To resize (.*?) in (.*), merge this into (.*):\n((?s:.*))")
+CONTAINER = re.compile(r"([A-Z]\w* [^\s,]+)(?: \[(.*?)])?")
 
 Subject = tuple[str, str, str, str]
 """A cluster, a workload's label, a container and a resource."""
@@ -103,12 +104,12 @@ def merge_snippets(root: Path, summary: str) -> set[tuple[str, ...]]:
     """Return the cluster, label and container of each snippet, even if it names no file."""
     subjects, yaml = set(), YAML()
     for match in filter(None, map(SNIPPET.match, summary.split("\n\n"))):
-        label, container, cluster, place, text = match.groups()
-        subjects.add((cluster, label, container))
+        names, cluster, place, text = match.groups()
+        subjects.update((cluster, *name) for name in CONTAINER.findall(names))
         if (root / place).is_file():
             yaml.dump(merge_values(yaml.load(root / place), yaml.load(text)), root / place)
         else:
-            print(f"Not merged: {label} into {place}")
+            print(f"Not merged: {names} into {place}")
     return subjects
 
 

@@ -666,14 +666,28 @@ class TestHelm:
         assert "threshold of the autoscaler" in output
         assert "merge this" not in output
 
-    def test_printed_post_renderer_works(self, resize, repository):
+    @pytest.mark.parametrize(
+        ("existing", "place"),
+        [
+            ("", "in a.yaml"),
+            (
+                "  postRenderers:\n  - kustomize: {images: [{name: app, newTag: '2'}]}\n",
+                "in a.yaml, at the end of the list",
+            ),
+        ],
+    )
+    def test_one_post_renderer_sizes_the_whole_release(self, resize, repository, existing, place):
         files = {**REMOTES, **chart("{{ dict | toJson }}")}
+        files["web/templates/db.yaml"] = deployment("db", "{{ dict | toJson }}")
         files["source.yaml"] = flux_source("GitRepository", URL)
-        files["a.yaml"] = release(*chart_spec("*", "GitRepository"), name="a")
-        snippet = read_snippet(resize(files, {"shop/a": PEAK})[1], "in a.yaml")
-        assert snippet.startswith("postRenderers:")
+        files["a.yaml"] = release(*chart_spec("*", "GitRepository"), name="a") + existing
+        usage = {"shop/a": PEAK, "shop/db": PEAK}
+        output = resize(files, usage)[1]
+        assert output.count("merge this") == 1
+        snippet = read_snippet(output, place)
+        assert (existing + snippet).count("postRenderers:") == 1
         repository.write({"a.yaml": files["a.yaml"] + textwrap.indent(snippet, "  ")})
-        assert "Held back" not in resize({}, {"shop/a": PEAK})[1]
+        assert "Held back" not in resize({}, usage)[1]
 
     def test_value_that_another_workload_of_the_release_needs_is_not_printed(self, resize):
         files = chart(values=f"app: {{resources: {memory(2000)}}}\n")

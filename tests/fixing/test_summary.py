@@ -96,7 +96,8 @@ def test_unknown_sidecar_does_not_hide_a_container(resize):
     )
     assert changed == {"web.yaml": text.replace("420Mi", "528Mi")}
     assert "memory +108Mi" in output
-    assert "cpu (has 1000m/1000m, uses 100m p95)" in output
+    assert "cpu has a request of 1000m and a limit of 1000m." in output
+    assert "The 95th percentile of its usage is 100m." in output
 
 
 @pytest.mark.parametrize(("usage", "label"), [(HISTORY, "p95"), ({"sample": True}, "sample")])

@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
 
-from qoslint.core.fields import get_field
+from qoslint.core.fields import as_mapping, get_field
 from qoslint.core.findings import Location
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.fixing.project_sizes import ProjectSizes
@@ -45,10 +45,18 @@ class Snippet(NamedTuple):
     lines: tuple[str, ...]
 
 
+class _PatchList(NamedTuple):
+    """The items of one list of `patches`, and the proposals that they carry out."""
+
+    host: RenderTarget
+    proposals: list[Proposal]
+    lines: list[str]
+
+
 def build_snippets(
     proposals: Sequence[Proposal], planner: ResizePlanner, files: SourceFiles
 ) -> dict[Proposal, Snippet]:
-    """Return a snippet for each proposal that lacks a place. Those of one container share one."""
+    """Return a snippet for each proposal that lacks a place. Several proposals can share one."""
     groups: dict[object, list[Proposal]] = {}
     for proposal in planner.unplaced:
         key = proposal.measured.evaluated, proposal.measured.container
@@ -70,38 +78,80 @@ def build_snippets(
                     locations[query] = replace(locations[query], values_key=())
         with suppress(UnsafeEditError):  # A name with control characters cannot be printed.
             drafts.append((group, _draft_snippet(texts, locations, files, planner.bounds.sizes)))
+    return _finish_drafts(drafts, planner.bounds.sizes)
 
+
+def _finish_drafts(
+    drafts: Sequence[tuple[list[Proposal], Snippet | NewPatch]], project: ProjectSizes
+) -> dict[Proposal, Snippet]:
+    """Join the patches for one place in one list, because a second list would replace the first."""
     trial = SelectorTrial(draft for _, draft in drafts if isinstance(draft, NewPatch))
-    snippets = {}
+    snippets: dict[Proposal, Snippet] = {}
+    lists: dict[tuple[str, str], _PatchList] = {}
     for group, draft in drafts:
         with suppress(UnsafeEditError):
-            snippet = _finish_patch(draft, trial) if isinstance(draft, NewPatch) else draft
-            snippets.update(dict.fromkeys(group, snippet))
+            if isinstance(draft, Snippet):
+                snippets.update(dict.fromkeys(group, draft))
+            elif selector := trial.find_selector(draft):
+                lines = format_patch(draft.document, draft.values, selector)
+                target = format_flow(selector.to_fields())
+                is_shared = trial.may_reach_sibling(draft, selector)
+                place = draft.private_place if is_shared else draft.place
+                key = group[0].measured.evaluated.cluster, place
+                patches = lists.setdefault(key, _PatchList(draft.host, [], []))
+                patches.proposals.extend(group)
+                patches.lines.extend((f"- target: {target}", "  patch: |-", *_indent(lines, 4)))
+            else:
+                snippets.update(dict.fromkeys(group, _describe_patch(draft)))
+    for (_, place), patches in lists.items():
+        snippet = Snippet(place, _format_patch_list(patches, project))
+        snippets.update(dict.fromkeys(patches.proposals, snippet))
     return snippets
 
 
-def _finish_patch(patch: NewPatch, trial: SelectorTrial) -> Snippet:
-    """Format a patch with a selector that the trial confirms, or else only describe the patch."""
-    selector = trial.find_selector(patch)
-    if selector is None:
-        container = next(iter(patch.values))[:-3]
-        place = (
-            f"{patch.private_place or patch.place}, as a patch of `{format_field_path(container)}` "
-            f"that selects only this {get_resource_id(patch.document.data).kind} "
-            "(by a label that no other has, since its name may not be enough)"
-        )
-        values = {path[len(container) :]: text for path, text in patch.values.items()}
-        return Snippet(place, tuple(_format_values(values)))
-    lines: tuple[str, ...] = (
-        "patches:",
-        f"  - target: {format_flow(selector.to_fields())}",
-        "    patch: |-",
-        *(f"      {line}" for line in format_patch(patch.document, patch.values, selector)),
+def _describe_patch(patch: NewPatch) -> Snippet:
+    """Describe a patch for which no selector is known to reach only its object."""
+    container = next(iter(patch.values))[:-3]
+    place = (
+        f"{patch.private_place or patch.place}, as a patch of `{format_field_path(container)}` "
+        f"that selects only this {get_resource_id(patch.document.data).kind} "
+        "(by a label that no other has, since its name may not be enough)"
     )
-    if not isinstance(patch.host.spec, Overlay):
-        lines = ("postRenderers:", "  - kustomize:", *(f"      {line}" for line in lines))
-    place = patch.private_place if trial.may_reach_sibling(patch, selector) else patch.place
-    return Snippet(place, lines)
+    values = {path[len(container) :]: text for path, text in patch.values.items()}
+    return Snippet(place, tuple(_format_values(values)))
+
+
+def _format_patch_list(patches: _PatchList, project: ProjectSizes) -> tuple[str, ...]:
+    lines = ("patches:", *_indent(patches.lines, 2))
+    if isinstance(patches.host.spec, Overlay):
+        return lines
+    item = ("- kustomize:", *_indent(lines, 4))
+    if _find_post_renderers(patches.host, project):
+        return item
+    return ("postRenderers:", *_indent(item, 2))
+
+
+def _indent(lines: Sequence[str], width: int) -> list[str]:
+    return [" " * width + line for line in lines]
+
+
+def _find_post_renderers(target: RenderTarget, project: ProjectSizes) -> LocationQuery | None:
+    """Return the last post renderer of a HelmRelease, or else a `postRenderers` without effect."""
+    if target.patch_fields:
+        return target.patch_fields[-1]
+    release = project.documents.get(target.declared_by) if target.declared_by else None
+    if not isinstance(release, Document):
+        return None
+    has_key = "postRenderers" in as_mapping(get_field(release.data, "spec"))
+    return LocationQuery(release, ("spec", "postRenderers")) if has_key else None
+
+
+def _describe_release_place(target: RenderTarget, files: SourceFiles, project: ProjectSizes) -> str:
+    """Name the place for a new post renderer. An overlay's patch may have the existing ones."""
+    if query := _find_post_renderers(target, project):
+        file = _describe_file(locate_queries([query])[query].file, files)
+        return f"`spec.postRenderers` of {target.name} in {file}, at the end of the list"
+    return f"`spec` of {target.name} in {_describe_file(target.declared_at.file, files)}"
 
 
 def _describe_file(file: str, files: SourceFiles) -> str:
@@ -147,7 +197,7 @@ def _draft_snippet(
             values = _list_endangered_defaults(first, locations) | values
             return _draft_values_snippet(values, location.file, target, files, project)
         if target.deployer == "HelmRelease":
-            place = f"`spec` of {target.name} in {_describe_file(target.declared_at.file, files)}"
+            place = _describe_release_place(target, files, project)
             return NewPatch(document, amounts, target, get_resource_id(first.data).name, place)
 
     place = f"{location.file}:{location.span.start.line}"

@@ -11,6 +11,7 @@ from qoslint.cluster.assembly.names import append_place
 from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.core.style import PLAIN_STYLE
 from qoslint.core.text import join_with_and
+from qoslint.fixing.resizing.snippets import Snippet
 from qoslint.fixing.resizing.summary import ResizedAmounts, ResizeSummary
 from qoslint.reports.common.console import Table, render
 from qoslint.usage.sizing import MEBIBYTE, MeasuredRequest, format_rounded
@@ -43,11 +44,18 @@ def describe_resizes(summary: ResizeSummary, wrap: Callable[[str], list[str]]) -
             yield from wrap(f"  {label}: {join_with_and(sorted({item.field for item in others}))}")
         yield ""
     yield from _describe_refusals(summary, wrap)
-    snippets = set()
+    yield from _describe_snippets(summary)
+
+
+def _describe_snippets(summary: ResizeSummary) -> Iterator[str]:
+    containers: dict[tuple[str, Snippet], set[str]] = {}
     for proposal, snippet in summary.snippets.items():
-        evaluated, container = proposal.measured.evaluated, proposal.measured.container
-        subject = append_place(_format_container(evaluated, container), evaluated.cluster)
-        snippets.add((subject, snippet))
+        evaluated = proposal.measured.evaluated
+        name = _format_container(evaluated, proposal.measured.container)
+        containers.setdefault((evaluated.cluster, snippet), set()).add(name)
+    snippets = set()
+    for (cluster, snippet), names in containers.items():
+        snippets.add((append_place(join_with_and(sorted(names)), cluster), snippet))
     for subject, snippet in sorted(snippets):
         yield f"To resize {subject}, merge this into {snippet.place}:"
         yield from (f"  {line}" for line in snippet.lines)
@@ -72,14 +80,27 @@ def _describe_refusals(summary: ResizeSummary, wrap: Callable[[str], list[str]])
 
 def _describe_request(item: MeasuredRequest) -> str:
     """Give the amounts that the owner needs to decide."""
-    amounts = "/".join(
-        _format_amount(amount, item.resource) for amount in (item.request, item.limit)
-    )
+    request, limit = "no request", "no limit"
+    if item.request:
+        request = f"a request of {format_rounded(item.request, item.resource)}"
+    if item.limit:
+        limit = f"a limit of {format_rounded(item.limit, item.resource)}"
     resource = append_place(item.resource, item.evaluated.cluster)
     return (
-        f"{_format_container(item.evaluated, item.container)}: {resource} "
-        f"(has {amounts}, uses {_format_usage(item.usage, item.resource)})"
+        f"{_format_container(item.evaluated, item.container)}: {resource} has {request} and "
+        f"{limit}. {_describe_usage(item.usage, item.resource)}"
     )
+
+
+def _describe_usage(usage: MeasuredRange | None, resource: UsageResource) -> str:
+    if usage is None or not usage.peak:
+        return "Its usage is unknown."
+    amount = format_rounded(usage.peak, resource)
+    if not usage.has_history:
+        return f"Its usage was {amount} in one sample."
+    if usage.is_percentile(resource):
+        return f"The 95th percentile of its usage is {amount}."
+    return f"Its peak usage is {amount}."
 
 
 def _build_table(changes: Sequence[ResizedAmounts], notes: list[str]) -> Table:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Generic, TypeAlias, TypeVar, Unpack
@@ -51,7 +51,7 @@ from qoslint.source.paths import PathSet
 if TYPE_CHECKING:
     from qoslint.eviction.node_ranking import RankingQuery
     from qoslint.reports.clusters.document import ClustersDocument
-    from qoslint.reports.explain.document import ExplainDocument
+    from qoslint.reports.explain.document import ExplainDocument, PodExplanation
     from qoslint.reports.explain.eviction_message import EvictedDocument
     from qoslint.reports.facts.document import FactsDocument
     from qoslint.reports.nodes.document import NodesDocument
@@ -241,11 +241,14 @@ class Project:
         what_if: Sequence[str] = (),
         signal: str = Signal.MEMORY,
         scenario: str = "peak",
+        trim: Callable[[PodExplanation], PodExplanation] | None = None,
     ) -> Result[ExplainDocument]:
         """Derive the QoS class and priority of a workload, such as `shop/web` or `deploy/web`.
 
         `what_if` holds assignments such as `limits.cpu=2`. The result has the eviction group, and
         in a cluster with node profiles the rank; for `signal` and `scenario`, see `rank`.
+        Each advised edit is tried with a render. To save that time, `trim` can return each item of
+        `pods` without the advice that you do not need.
         """
         from qoslint.cluster.admission.what_if import parse_what_if
         from qoslint.fixing.advice import locate_advice
@@ -268,6 +271,8 @@ class Project:
             matches = self._keep_matches_on_node(matches, workload)
         query, notices = _build_query(clusters, signal, scenario, self._load_usage(whole.values()))
         document = build_explain_document(matches, assignments, query, self.config.headroom)
+        if trim:
+            document["pods"] = [trim(pod) for pod in document["pods"]]
         # What is assumed about other workloads does not concern this answer.
         about_context = self.state.unapplied_context
         general = set(report_assumptions(self.state.clusters, about_context))

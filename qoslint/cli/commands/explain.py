@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import click
 
 from qoslint.api import load
@@ -31,7 +33,7 @@ from qoslint.project import check as commands
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.reports.explain.eviction_message import build_evicted_document
 from qoslint.reports.explain.text.eviction_message import render_eviction_explanation
-from qoslint.reports.explain.text.workload import render_explanation
+from qoslint.reports.explain.text.workload import omit_hidden_advice, render_explanation
 from qoslint.reports.rules.text import build_rule_page_document, render_rule_page
 
 
@@ -106,6 +108,7 @@ def command(
         output.print(build_rule_page_document(page), render_rule_page)
     else:
         project = load(paths, context=context, **options)
+        trim = partial(omit_hidden_advice, style=output.style) if output.format == "text" else None
         try:
             document = output.run(
                 lambda: project.explain(
@@ -113,6 +116,7 @@ def command(
                     what_if=what_if,
                     signal=signal,
                     scenario=scenario,
+                    trim=trim,
                     **filters,
                 )
             )

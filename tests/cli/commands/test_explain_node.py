@@ -2,11 +2,13 @@
 
 import json
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
 from qoslint.cli.main import cli
 from qoslint.core.schema import validate_json
+from qoslint.fixing import advice
 from tests.cli.builders import make_priority_class, ranked_pod
 
 NODE = "{name: worker, capacity: {memory: 4Gi, cpu: 4}, daemons: {memory: 512Mi}}"
@@ -170,14 +172,23 @@ def test_eviction_message_matches_simulate(explain_text, qoslint, explain_rank, 
     assert all(message.startswith(prefix) for message in messages)
 
 
-def test_critical_pod_is_ranked_but_not_evictable(explain_rank, explain_text):
+def test_critical_pod_has_no_rank(explain_rank, explain_text):
     critical = FOUR_PODS + ranked_pod("e", "1Gi").replace("p0", "system-node-critical")
     (memory, *_) = explain_rank("e", pods=critical)["signals"]
     assert (memory["message"], memory["row"]["evictable"]) == (None, False)
     text = unwrap(explain_text("e", pods=critical))
     assert "Eviction: Never evicted. The pod is critical" in text
-    assert "If it is evicted" not in text
+    assert "Rank: None, because" in text
+    assert "Eviction rank" not in text
     assert "Without the critical pods, " in unwrap(explain_text("d", pods=critical))
+
+
+@pytest.mark.parametrize(("option", "count"), [("-otext", 0), ("-v", 1), ("-ojson", 1)])
+def test_only_shown_edits_are_tried(write_project, qoslint, option, count):
+    write_project(ranked_pod("e", "1Gi").replace("p0", "system-node-critical"))
+    with mock.patch.object(advice, "_Advisor", wraps=advice._Advisor) as advisor:
+        assert qoslint("explain", "e", option).returncode == 0
+    assert advisor.call_count == count
 
 
 def test_feasible_ranks_are_unknown_without_disk_size(explain_text):

@@ -20,6 +20,7 @@ from qoslint.reports.rank.prose import (
     format_signal_amount,
 )
 
+NO_RANK = "None, because only pods that can be evicted have a rank."
 _RANK_TITLES = ("rank", "possible ranks", "feasible ranks")
 
 
@@ -29,6 +30,8 @@ def describe_rank(rank: WorkloadRankJson) -> str:
         return f"This workload has no pod on node profile {rank['node']}: {rank['absenceReason']}."
     ranking = rank["signals"][0]
     row, signal, ties = ranking["row"], ranking["signal"], ranking["tiesWith"]["count"]
+    if not row["evictable"]:
+        return NO_RANK
     pressure = "" if signal == Signal.MEMORY else f" for {signal}"
     sentences = [
         f"{row['position']} of {ranking['count']} on node profile {rank['node']}{pressure}, "
@@ -64,7 +67,7 @@ def _describe_basis(scenario: str, ranking: SignalRankJson) -> str:
 
 def describe_rank_details(rank: WorkloadRankJson) -> Iterator[Block]:
     """Derive the rank: the threshold, the other pods, and the ranks for other usage and signals."""
-    if rank["absenceReason"]:
+    if rank["absenceReason"] or not rank["signals"][0]["row"]["evictable"]:
         return
     ranking = rank["signals"][0]
     yield styled(f"Eviction rank on {rank['node']}", "strong")
@@ -83,6 +86,8 @@ def list_rank_values(rank: WorkloadRankJson | None, verbose: bool) -> Iterator[t
         return
     rankings = rank["signals"] if verbose else rank["signals"][:1]
     for ranking in rankings:
+        if not ranking["row"]["evictable"]:
+            continue
         for title, value in zip(_RANK_TITLES, _format_ranks(ranking), strict=True):
             yield f"{title} for {ranking['signal']}", value
 

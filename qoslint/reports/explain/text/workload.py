@@ -8,6 +8,7 @@ from copy import deepcopy
 from qoslint.core.grouping import group_by
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.eviction.groups import EvictionGroup
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, parse_quantity
 from qoslint.reports.common.console import Block, Cell, Column, Role, Table, join, render, styled
@@ -39,7 +40,7 @@ from qoslint.reports.explain.text.labels import (
     label_container,
     list_scores,
 )
-from qoslint.reports.explain.text.node_rank import describe_rank, describe_rank_details
+from qoslint.reports.explain.text.node_rank import NO_RANK, describe_rank, describe_rank_details
 from qoslint.reports.explain.text.protection import (
     describe_group,
     describe_priority,
@@ -56,6 +57,7 @@ from qoslint.reports.usage import ContainerUsageJson
 
 _ANSWER_COLUMNS = (Column(""), Column("", shrink=1, wraps=True))
 _NO_NODE = "To see the rank and oom_score_adj, add a node, such as --node m6i.large."
+_NO_SCORE = "To see oom_score_adj, add a node, such as --node m6i.large."
 _KIB = 1024
 _STATUS_ROLES: dict[str, Role] = {
     "Guaranteed": "good",
@@ -72,12 +74,29 @@ def render_explanation(document: ExplainDocument, style: Style) -> str:
         body = render(_describe_pod(_omit_places(pod), verbose), style)
         return _name_workload(pod), pod["standalone"], body
 
+    shown = [omit_hidden_advice(pod, style) for pod in document["pods"]]
     sections = []
-    for (name, is_variant, _), pods in group_by(document["pods"], identify).items():
+    for (name, is_variant, _), pods in group_by(shown, identify).items():
         clusters = format_clusters(dict.fromkeys(pod["cluster"] for pod in pods), is_variant)
         heading = join(styled(name, "strong"), clusters)
         sections.append(render([heading, *_describe_pod(_merge_advice(pods), verbose)], style))
     return "\n".join(sections)
+
+
+def omit_hidden_advice(pod: PodExplanation, style: Style) -> PodExplanation:
+    """Return an explanation with only the advice that the text shows."""
+    protection, guaranteed = pod["eviction"], pod["guaranteed"]
+    if pod["whatIf"]:
+        guaranteed = None
+        if protection:
+            protection = {**protection, "resize": None, "peakResize": None, "priority": None}
+    elif style.verbosity <= 0:
+        if guaranteed and not is_recipe_relevant(guaranteed):
+            guaranteed = None
+        # No priority helps a pod that is over its request, so the resize comes first.
+        if protection and protection["resize"]:
+            protection = {**protection, "priority": None}
+    return {**pod, "eviction": protection, "guaranteed": guaranteed}
 
 
 def _omit_places(pod: PodExplanation) -> PodExplanation:
@@ -166,7 +185,12 @@ def _list_answers(pod: PodExplanation, verbose: bool) -> Iterator[tuple[str, Cel
             yield "Rank:", describe_rank(what_if["rank"])
     elif protection := pod["eviction"]:
         yield "Eviction:", describe_group(protection)
-        yield "Rank:", describe_rank(pod["rank"]) if pod["rank"] else styled(_NO_NODE, "faint")
+        if pod["rank"]:
+            yield "Rank:", describe_rank(pod["rank"])
+        elif protection["group"] == EvictionGroup.NEVER_EVICTED:
+            yield "Rank:", join(NO_RANK, " ", styled(_NO_SCORE, "faint"))
+        else:
+            yield "Rank:", styled(_NO_NODE, "faint")
     if not (pod["builtIn"] or pod["field"] in ("", "spec")):
         yield "Pods from:", pod["field"]
 
@@ -184,10 +208,9 @@ def _iter_advice(pod: PodExplanation, verbose: bool) -> Iterator[Iterable[Block]
     protection, guaranteed = pod["eviction"], pod["guaranteed"]
     if protection:
         yield from list_remedies(pod, protection, verbose)
-    if guaranteed and (verbose or is_recipe_relevant(guaranteed)):
+    if guaranteed:
         yield describe_guaranteed_edits(pod, guaranteed, verbose)
-    # No priority helps a pod that is over its request, so the resize comes first.
-    if protection and protection["priority"] and (verbose or not protection["resize"]):
+    if protection and protection["priority"]:
         yield describe_priority(pod, protection["priority"])
 
 

@@ -301,6 +301,10 @@ class Scanner:
             return []
         return self._work_list.find_overridden_values(discovery, is_edited)
 
+    def complete_statuses(self, statuses: Sequence[TargetStatus]) -> list[TargetStatus]:
+        """Return the statuses with the values that a skipped target lacks."""
+        return self._work_list.complete_statuses(statuses) if self._work_list else []
+
     def render_trial(self, target: RenderTarget) -> RenderResult:
         """Render a changed or skipped target, without adding its output to the plan."""
         return self._work_list.render_trial(target) if self._work_list else RenderResult(target)

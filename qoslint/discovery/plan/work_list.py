@@ -564,15 +564,15 @@ class WorkList:
         self, discovery: Discovery, is_selected: Callable[[TargetStatus], bool]
     ) -> list[UnreadValue | Notice]:
         """Return the settings without effect in the selected targets. This may render again."""
-        search = UnreadValueSearch(self._runner, self._options, discovery, self._complete_statuses)
+        search = UnreadValueSearch(self._runner, self._options, discovery, self.complete_statuses)
         return search.run(is_selected)
 
     def find_overridden_values(
         self, discovery: Discovery, is_edited: Callable[[str], bool]
     ) -> list[OverriddenValue]:
         """Return the settings in edited files that a later values file or patch overrides."""
-        search = UnreadValueSearch(self._runner, self._options, discovery, self._complete_statuses)
-        auditor = PatchAuditor(self._runner, discovery.plan.targets, self._complete_statuses)
+        search = UnreadValueSearch(self._runner, self._options, discovery, self.complete_statuses)
+        auditor = PatchAuditor(self._runner, discovery.plan.targets, self.complete_statuses)
         found = [*search.iter_overridden(is_edited), *auditor.iter_overridden(is_edited)]
         for status, (key, value, *_), location in search.iter_patched(is_edited):
             if overridden := auditor.find_overriding_patch(status, key, str(value), location):
@@ -587,10 +587,10 @@ class WorkList:
 
     def audit_patches(self, discovery: Discovery, selected: Iterable[TargetStatus]) -> PatchAudit:
         """Return the faulty patches of the selected targets. This may build other targets."""
-        auditor = PatchAuditor(self._runner, discovery.plan.targets, self._complete_statuses)
+        auditor = PatchAuditor(self._runner, discovery.plan.targets, self.complete_statuses)
         return auditor.run(selected)
 
-    def _complete_statuses(self, statuses: Sequence[TargetStatus]) -> list[TargetStatus]:
+    def complete_statuses(self, statuses: Sequence[TargetStatus]) -> list[TargetStatus]:
         """Return the statuses with the values that a skipped target lacks."""
         unresolved = {
             (item.name, item.route, item.release.layers): item for item in self._list_unresolved()

@@ -32,7 +32,7 @@ from qoslint.core.progress import stage
 from qoslint.core.span import split_lines
 from qoslint.discovery.inference.left_out import LeftOutKind
 from qoslint.discovery.plan.crds import read_crd_apis
-from qoslint.discovery.targets import Part, Plan
+from qoslint.discovery.targets import Part, Plan, TargetStatus
 from qoslint.engine.kinds import Extent
 from qoslint.gitops.objects import find_provided_data, list_data_objects
 from qoslint.project.revision_loader import RevisionLoader
@@ -253,8 +253,8 @@ def _load_changed_parts(before: RevisionLoader, after: RevisionLoader) -> set[_P
     """Load the parts that differ at both revisions, and return their names."""
     while True:  # A chart that fails is tried with other values, as another target.
         parts = set(_iter_differences(_index_parts(before), _index_parts(after)))
-        parts.update(_iter_reformatted_releases(before, after, parts))
         plans = before.discovery.plan, after.discovery.plan
+        parts |= _find_reformatted_releases(before, after, parts)
         _load_parts(before, parts)
         _load_parts(after, parts)
         _load_api_testers((before, after), parts)
@@ -378,24 +378,65 @@ def _list_edited_inputs(
     return [file for file in inputs if before.tree.identify(file) != after.tree.identify(file)]
 
 
-def _iter_reformatted_releases(
+def _find_reformatted_releases(
     before: RevisionLoader, after: RevisionLoader, changed: set[_PartName]
-) -> Iterator[_PartName]:
-    """Yield the releases whose values are equal, but may be written differently.
+) -> set[_PartName]:
+    """Return the releases whose values are equal, but may be written differently.
 
     The parent renders such a release unchanged. But a finding on an edited line is reported, and so
     is a finding whose suppression comment is gone.
     """
+    edited = set(_list_edited_inputs(before, after, changed))
     reformatted = {
         file
-        for file in _list_edited_inputs(before, after, changed)
+        for file in edited
         if _is_reformatted(read_text(before.tree, file) or "", read_text(after.tree, file) or "")
     }
-    if reformatted:
-        plan = after.discovery.plan
-        parents = (item for item in plan.targets if not reformatted.isdisjoint(item.inputs))
-        for item in plan.list_values_users(parents, reformatted):
-            yield item.name, item.route, ""
+    if not reformatted:
+        return set()
+    from qoslint.project.selection.unedited_releases import iter_unedited_releases
+
+    _load_parts(after, changed)
+    plan = after.discovery.plan
+    parents = [item for item in plan.targets if not reformatted.isdisjoint(item.inputs)]
+    users = plan.list_values_users(parents, reformatted)
+    if not users:
+        return set()
+    releases, spared = _name_releases(users), set()
+    for parent in parents:
+        if not parent.is_skipped:
+            spared |= _name_releases(iter_unedited_releases(after, parent, edited))
+    # A release can get values from several builds, or from the output of another release.
+    spared -= _name_releases(filter(_has_foreign_values, users))
+    if releases & spared:
+        _load_parts(after, releases - spared)
+        spared -= _find_dependents(after, changed | (releases - spared), edited)
+    return releases - spared
+
+
+def _name_releases(releases: Iterable[TargetStatus]) -> set[_PartName]:
+    return {(item.name, item.route, "") for item in releases}
+
+
+def _has_foreign_values(release: TargetStatus) -> bool:
+    """Return whether a release has values in another rendered text than the one that has it."""
+    own = release.declared_by and release.declared_by[0]
+    return any(layer.document and layer.file != own for layer in release.values_layers)
+
+
+def _find_dependents(
+    revision: RevisionLoader, parts: set[_PartName], edited: set[str]
+) -> set[_PartName]:
+    """Return the parts whose pods the edited objects can size, as a LimitRange or injector does."""
+    reader = _build_selector(revision).reader
+    touched = _iter_touched(revision, _iter_documents(revision, parts), PathSet.from_paths(edited))
+    effects = _narrow_to_readers([revision], set(map(reader.read_effect, touched)))
+    dependents = set()
+    for part in revision.discovery.plan.parts:
+        footprint = reader.read_part(part, part.summary)
+        if any(effect.affects(footprint) for effect in effects):
+            dependents.add(_name_part(part))
+    return dependents
 
 
 def _is_reformatted(old: str, new: str) -> bool:

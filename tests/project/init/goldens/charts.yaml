@@ -15,8 +15,10 @@ clusters:
   - name: staging # paths or values files named staging
     complete: false
 
-# The values are guessed. An environment is deployed to the cluster of its name.
+# An environment is deployed to the cluster of its name.
 # Only these environments are checked, so add each new one.
+# qoslint guessed the values files from their names, so compare them with the
+# files that you pass to Helm.
 charts:
   - path: api
     environments:

@@ -470,7 +470,7 @@ def _has_new_unknown_output(
 
 
 def _identify_inputs(target: TargetStatus) -> tuple[str, ...]:
-    return target.name, target.failure, *(layer.text for layer in target.values_layers)
+    return target.name, target.comparable_failure, *(layer.text for layer in target.values_layers)
 
 
 class _History:

@@ -87,6 +87,12 @@ class TargetStatus(NamedTuple):
     """The effect of each Kustomize patch. Empty for a skipped target."""
     undefined_variables: tuple[tuple[str, FileLine], ...] = ()
     """See `RenderOutput.undefined_variables`. Empty for a skipped target."""
+    unredacted_failure: str = ""
+
+    @property
+    def comparable_failure(self) -> str:
+        """The failure before the values of Secrets were hidden. Compare it, but never show it."""
+        return self.unredacted_failure or self.failure
 
     @property
     def values_layers(self) -> tuple[ValuesLayer, ...]:

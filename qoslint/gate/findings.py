@@ -109,11 +109,12 @@ class RepairedInput:
         remaining = list(_iter_broken(compared.head))
         names = set(map(_name_failure, remaining))
         # A target that is no longer deployed fails in the same way under another name.
-        causes = {(item.message, item.span) for item in remaining}
+        causes = {(item.comparable_message, item.span) for item in remaining}
         failures = [
             item
             for item in _iter_broken(compared.base)
-            if _name_failure(item) not in names and (item.message, item.span) not in causes
+            if _name_failure(item) not in names
+            and (item.comparable_message, item.span) not in causes
         ]
         self.names = tuple(dict.fromkeys(map(_name_failure, failures)))
         self._error_files = set(chain.from_iterable(map(_iter_error_files, failures)))

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import re
+from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Set
 from dataclasses import replace
 from functools import cache, cached_property
 from itertools import chain
 
-from qoslint.core.span import split_lines, walk_fields
+from qoslint.core.span import split_lines
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.objects import DataReference
@@ -23,6 +24,7 @@ from qoslint.source.worktree import WorkTree
 _HIDDEN = "***"
 _KEY = re.compile(r"""^[\s"'-]*+(?:[\w.-]++["']?(?::(?!\S)|=(?=[^=])))?""")
 _QUOTED = re.compile(r"""(?<=["'`])(?<!\w.)[^"'`]+?(?=(?:\.\.\.|…|\\)?(?:["'`]|\Z))""")
+_WORD_START = re.compile(r"(?<![\w.])")
 # Shorter texts are likely to match by coincidence.
 _MIN_QUOTED_LENGTH = 4
 _MIN_UNQUOTED_LENGTH = 6
@@ -34,17 +36,19 @@ class _ValueIndex:
     def __init__(self, values: Iterable[str]) -> None:
         self._values = set(values)
         self._text = "\n".join(self._values)
-        self._lengths: defaultdict[str, set[int]] = defaultdict(set)
+        lengths: defaultdict[str, set[int]] = defaultdict(set)
         for value in self._values:
             if len(value) >= _MIN_UNQUOTED_LENGTH:
-                self._lengths[value[:_MIN_UNQUOTED_LENGTH]].add(len(value))
+                lengths[value[:_MIN_UNQUOTED_LENGTH]].add(len(value))
+        self._lengths = {prefix: sorted(items) for prefix, items in lengths.items()}
 
     def search(self, message: str) -> Iterator[str]:
         """Yield the values in a message, and the quoted texts that are part of a value."""
         if not self._values:
             return
-        for start in range(len(message)):
-            lengths = self._lengths.get(message[start : start + _MIN_UNQUOTED_LENGTH], ())
+        for start in (match.start() for match in _WORD_START.finditer(message)):
+            lengths = self._lengths.get(message[start : start + _MIN_UNQUOTED_LENGTH], [])
+            lengths = lengths[: bisect_right(lengths, len(message) - start)]
             yield from self._values & {message[start : start + length] for length in lengths}
         for quoted in set(_QUOTED.findall(message)):
             if len(quoted) >= _MIN_QUOTED_LENGTH and quoted in self._text:
@@ -84,7 +88,7 @@ class SecretData:
             return target
         files = (*target.files, *target.inputs)
         failure = self._redact(target.failure, target.name, files, target.declared_by)
-        return target._replace(failure=failure)
+        return target._replace(failure=failure, unredacted_failure=target.comparable_failure)
 
     def _redact_by_key(self, failures: Mapping[str, InvalidDocument]) -> dict[str, InvalidDocument]:
         return {key: self._redact_document(failure) for key, failure in failures.items()}
@@ -98,7 +102,9 @@ class SecretData:
             files += rendered.inputs
             subject, deployer = rendered.target, rendered.declared_by
         message = self._redact(failure.message, subject, files, deployer)
-        return failure if message == failure.message else replace(failure, message=message)
+        if message == failure.message:
+            return failure
+        return replace(failure, message=message, unredacted_message=failure.comparable_message)
 
     def _redact(
         self, message: str, subject: str, files: Iterable[str], deployer: DocumentKey | None
@@ -113,7 +119,7 @@ class SecretData:
         for part in sorted(parts, key=lambda part: (-len(part), part)):
             is_placeholder = part.endswith("}") and part in list_placeholder_names(part)
             if part not in names and not is_placeholder:
-                message = re.sub(rf"(?<![\w.]){re.escape(part)}(?!\w)", _HIDDEN, message)
+                message = re.sub(rf"{_WORD_START.pattern}{re.escape(part)}(?!\w)", _HIDDEN, message)
         return message
 
     def _find_lines(self, file: str, text: str) -> Set[int]:
@@ -155,10 +161,23 @@ def _iter_entry_values(text: str) -> Iterator[str]:
     """Yield the values in an entry of a Secret, which can be Helm values or any other text."""
     data = parse_if_text(text)
     if isinstance(data, dict):
-        for value in {str(item) for _, item in walk_fields(data) if type(item) in (str, int)}:
+        for value in _collect_scalars(data):
             yield from split_lines(value)
     else:
         yield from map(_strip_key, split_lines(text))
+
+
+def _collect_scalars(data: object) -> set[str]:
+    """Return the strings and integers in a value, without walking the copies that aliases make."""
+    scalars, seen, pending = set(), set(), [data]
+    while pending:
+        item = pending.pop()
+        if type(item) in (str, int):
+            scalars.add(str(item))
+        elif isinstance(item, dict | list) and id(item) not in seen:
+            seen.add(id(item))
+            pending.extend(item.values() if isinstance(item, dict) else item)
+    return scalars
 
 
 def _strip_key(line: str) -> str:

@@ -260,6 +260,12 @@ class InvalidDocument:
     """Whether a chart failed in a way that other Helm values may avoid."""
     evidence: Evidence = _SYNTAX_ERROR
     exceeds_alias_limit: bool = False
+    unredacted_message: str = ""
+
+    @property
+    def comparable_message(self) -> str:
+        """The message before the values of Secrets were hidden. Compare it, but never show it."""
+        return self.unredacted_message or self.message
 
     @property
     def full_help(self) -> str:

@@ -13,7 +13,7 @@ with those lines masked, in which no position moves:
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Set
+from collections.abc import Iterable, Iterator, Set
 from typing import TypeAlias
 
 from qoslint.core.span import split_lines
@@ -50,6 +50,12 @@ def find_secret_lines(text: str) -> set[int]:
         if scan_kind(document.text) == "Secret":
             found.update(_iter_other_fields(lines))
     return found
+
+
+def is_last_line_in_generator(lines: Iterable[str]) -> bool:
+    """Return whether the first lines of a kustomization end inside its `secretGenerator`."""
+    numbered = list(enumerate(lines))
+    return _select_blocks(numbered, _GENERATOR_KEY)[-1:] == numbered[-1:]
 
 
 def _match_entry(line: str) -> re.Match[str]:

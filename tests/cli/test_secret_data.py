@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from qoslint.project import secret_data
 from qoslint.source.secret_lines import find_secret_lines, mask_lines
 from tests.places import layouts
 from tests.places.layouts import nest
@@ -112,6 +113,51 @@ def test_secret_is_fixed_without_a_diff(repository, qoslint):
     assert "would edit apps/values.yaml:1\n" in preview.stderr
     qoslint("check", "--fix")
     assert (repository.root / "apps/values.yaml").read_text() == WRONG_UNIT.replace("0m", "0Mi")
+
+
+@pytest.mark.slow
+def test_generator_is_not_said_to_lack_its_value(repository, qoslint):
+    repository.write({**RELEASE, **HOLDERS["envs"](WRONG_UNIT)})
+    output = qoslint("check").stdout
+    assert "| secretGenerator:" in output
+    assert "is not set here" not in output
+
+
+@pytest.mark.slow
+def test_hidden_word_does_not_make_an_old_failure_new(repository, qoslint):
+    """A new failure would excuse the deleted source, which its target might create."""
+    remote = layouts.format_release(layouts.CHART_REFERENCE).replace("name: web", "name: db", 1)
+    others = {
+        **layouts.build_chart("charts/bad"),
+        "charts/bad/templates/mode.yaml": '{{ fail "a password is required" }}',
+        "apps/bad.yaml": layouts.format_release(CHART).replace("web", "bad"),
+        "apps/db.yaml": remote + layouts.REPOSITORY,
+    }
+    repository.write({**RELEASE, **others, **HOLDERS["stringData"]("a: password\n")}).commit()
+    repository.write({**HOLDERS["stringData"](f"a: {VALUE}\n"), "apps/db.yaml": remote})
+    assert "error QOS010" in qoslint("check", "--since=HEAD").stdout
+
+
+def test_aliases_in_an_entry_are_not_walked():
+    data = [VALUE]
+    for _ in range(100):
+        data = [data, data]
+    assert secret_data._collect_scalars(data) == {VALUE}
+
+
+def test_search_skips_values_that_cannot_be_in_the_message():
+    slices = []
+
+    class Message(str):
+        __slots__ = ()
+
+        def __getitem__(self, index):
+            slices.append(index)
+            return super().__getitem__(index)
+
+    index = secret_data._ValueIndex("a" * length for length in range(500))
+    assert "a" * 50 in set(index.search(Message("a" * 50)))
+    assert len(slices) <= 50
 
 
 def test_workload_beside_a_secret_is_shown_and_fixed(repository, qoslint):

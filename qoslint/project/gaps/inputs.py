@@ -156,7 +156,7 @@ def _digest_target(target: TargetStatus, documents: DocumentIndex, tree: WorkTre
     if isinstance(declaration, Document):
         texts.append(declaration.text)
     contents = [tree.identify(file) for file in target.inputs]
-    return compute_digest(target.digest, target.failure, texts, contents)
+    return compute_digest(target.digest, target.comparable_failure, texts, contents)
 
 
 def _has_untried_source(discovery: Discovery) -> bool:

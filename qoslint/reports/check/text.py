@@ -42,7 +42,8 @@ from qoslint.reports.check.summary import (
 from qoslint.reports.common import console
 from qoslint.reports.common.console import Block, Cell, Column, ListItem, Role, Table, join, styled
 from qoslint.reports.common.prose import label_places
-from qoslint.source.secret_lines import is_masked
+from qoslint.source.secret_lines import is_last_line_in_generator, is_masked
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _TAB = "    "
 _ELLIPSIS = "…"
@@ -238,7 +239,7 @@ def _format_finding(
     affected = sanitize_text(describe_other_objects(finding, is_shortened=style.verbosity <= 0))
     yield from _format_pointer("  --> ", location, affected, style)
     # A missing field is underlined at its nearest existing parent.
-    is_shown = location.exact or _shows_key(finding, lines)
+    is_shown = location.exact or _shows_key(finding, lines) or _is_generator(location, lines)
     remark = "" if is_shown else f" {_describe_inexact_line(finding)}"
     if finding.severity >= min_full and not has_private_field(finding):
         yield from _format_source(location, lines, style, role, remark)
@@ -260,6 +261,14 @@ def _shows_key(finding: Finding, lines: LineLookup) -> bool:
     key, location = finding.field.rpartition(".")[2], finding.location
     numbers = range(location.span.start.line, location.span.end.line + 1)
     return bool(key) and any(key in lines(location.file).line(number) for number in numbers)
+
+
+def _is_generator(location: Location, lines: LineLookup) -> bool:
+    """Return whether a location is in a `secretGenerator`, whose data may well set the field."""
+    if location.file.rpartition("/")[2] not in KUSTOMIZATION_FILE_NAMES:
+        return False
+    numbers = range(1, location.span.start.line + 1)
+    return is_last_line_in_generator(map(lines(location.file).line, numbers))
 
 
 def _describe_inexact_line(finding: Finding) -> str:

@@ -74,7 +74,8 @@ def parse_charts(file: ConfigFile, clusters: Sequence[ClusterSpec]) -> Configure
             by_chart.setdefault(key, []).append(environment)
             fields.setdefault(key, []).append(field)
             # A change must not invalidate the configuration of its base by renaming a chart.
-            source, name = directory, "" if file.origin else read_chart_name(key)
+            name = "" if file.origin else read_chart_name(key)
+            source = directory
         release = environment.release or derive_release_name(name)
         identity = source, name, environment.name, environment.namespace or "default", release
         if identity in first_fields:

@@ -106,6 +106,10 @@ class ProjectSizes(ClusterSizes):
             if other.declared_by == target.declared_by and not is_same:
                 yield other
 
+    def has_other_release(self, chart: RenderTarget) -> bool:
+        """Return whether a script installs a chart more than once in the same environment."""
+        return any(item.route == chart.route and item.name != chart.name for item in self._targets)
+
     def is_linked(self, file: str) -> bool:
         """Return whether a target reads the same file under another name, through a symlink."""
         real = self._tree.resolve(file)

@@ -19,6 +19,7 @@ from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparison import ComparedRevisions
 from qoslint.project.selection.path_filter import PathFilter
+from qoslint.project.selection.types import name_target
 from qoslint.project.state import ProjectState
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.values import merge_layers
@@ -241,6 +242,8 @@ class _BaseOccurrences:
         document = self._compared.head.documents.get((owner.source, owner.document))
         file = document.source.path if document else violation.location.file
         labels = dict.fromkeys((key.object, self._compared.files.translate_name(key.object, file)))
+        if document and key.object == name_target(document)[0]:
+            labels[self._compared.base_evidence.find_former_name(*name_target(document))] = None
         # Unreadable input has no cluster at a base revision whose clusters are inferred.
         clusters = self._clusters if self._is_new_to_variant(file, key) else {key.cluster, ""}
         key = replace(key, field=_restore_name(violation, self._compared) or key.field)

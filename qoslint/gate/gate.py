@@ -209,7 +209,7 @@ def _add_causing_edits(
     head, findings, texts = compared.head, [], dict(result.texts)
     for finding in result.report.findings:
         group = violations.get(_identify(finding), ())
-        is_old_failure = bool(group) and all(map(compared.base_evidence.has_failure, group))
+        is_old_failure = bool(group) and all(map(compared.base_evidence.is_old_failure, group))
         edit = None if is_old_failure else finder.find(finding.location, group)
         findings.append(replace(finding, causing_edit=edit))
         if edit and edit.line and edit.file not in texts and not head.is_secret(edit.file):

@@ -26,6 +26,7 @@ from qoslint.project.error_evidence import find_subject_document
 from qoslint.project.selection.types import TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
 from qoslint.renderers.parsing import get_resource_id
+from qoslint.renderers.records import ChartSpec, list_values_files
 from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import Document, InvalidDocument, Route
 from qoslint.source.path_roles import find_directory_role
@@ -96,7 +97,7 @@ class BaseEvidence:
             violation.evidence._replace(history=history, base_doubts=_get_doubts(old))
         )
 
-    def has_failure(self, violation: Violation) -> bool:
+    def is_old_failure(self, violation: Violation) -> bool:
         """Return whether a violation is a failure that the base has too, at the same place."""
         owner = violation.ref.object
         failure = self._head.documents.get((owner.source, owner.document))
@@ -105,7 +106,7 @@ class BaseEvidence:
             return False
         if failure.evidence.history is not History.UNCHANGED:
             return False
-        file, *details = _locate_failure(failure)
+        file, *details = _identify_failure(failure)
         return (self.find_old_path(file), *details) in self._old_failure_places
 
     def find_history(self, document: Document) -> History:
@@ -232,12 +233,15 @@ class BaseEvidence:
         if new is None or not (new.deployer or new.is_configured):
             return None
         place = self.find_old_path(new.declared_at.file), new.directory, new.destination
-        for old in self._removed_targets.get(place, ()):
-            was_configured = old.definition is not None and old.definition.is_configured
-            is_alike = new.deployer or (was_configured and old.route.variant == route.variant)
-            if is_alike and old.route.file == self.find_old_path(route.file):
-                return old
-        return None
+        root = self.find_old_path(route.file)
+        removed = [old for old in self._removed_targets.get(place, ()) if old.route.file == root]
+        return next(iter(removed), None) if new.deployer else _find_former_release(new, removed)
+
+    def find_former_name(self, name: str, route: Route) -> str:
+        """Return the name that a configured release had before its `release` or `namespace`."""
+        new = self._head_targets.get((name, route))
+        old = self._find_old_target(name, route) if new and new.is_configured else None
+        return old.name if old else name
 
     def _find_namesake(self, name: str, route: Route) -> TargetStatus | None:
         old_route = route._replace(file=self.find_old_path(route.file))
@@ -301,7 +305,7 @@ class BaseEvidence:
 
     @cached_property
     def _old_failure_places(self) -> set[tuple[str, ...]]:
-        return set(map(_locate_failure, self._base.discovery.invalid))
+        return set(map(_identify_failure, self._base.discovery.invalid))
 
     @cached_property
     def _accepted_objects(self) -> set[tuple[str, str]]:
@@ -318,12 +322,25 @@ class BaseEvidence:
         }
 
 
-def _locate_failure(failure: InvalidDocument) -> tuple[str, str, str]:
+def _identify_failure(failure: InvalidDocument) -> tuple[str, str, str]:
     """Return a failure's file, the text of its line, and the name of the file that it lacks."""
     line = ""
     if failure.span != FILE_START:
         line = _index_lines(failure.source.text).line(failure.span.start.line).strip()
     return failure.file or failure.source.path, line, posixpath.basename(failure.missing_file)
+
+
+def _find_former_release(new: RenderTarget, removed: Sequence[TargetStatus]) -> TargetStatus | None:
+    """Return the removed release of an environment that has the same files, or the only one."""
+    if not isinstance(new.spec, ChartSpec):
+        return None
+    candidates = []
+    for old in removed:
+        if old.definition and old.definition.is_configured and old.route.variant == new.variant:
+            if list_values_files(old.values_layers) == list_values_files(new.spec.layers):
+                return old
+            candidates.append(old)
+    return candidates[0] if len(candidates) == 1 else None
 
 
 def _is_covered_by(failure: InvalidDocument, earlier: InvalidDocument) -> bool:

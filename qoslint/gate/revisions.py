@@ -397,10 +397,15 @@ def _update_environments(
     trusted: Sequence[ChartEnvironment], own: Sequence[ChartEnvironment], tree: WorkTree
 ) -> tuple[ChartEnvironment, ...]:
     """Return the trusted environments of a chart, with the change's files where one is gone."""
+    kept = {item.title for item in trusted}.intersection(item.title for item in own)
     successors = {item.title: item for item in own}
     updated, has_missing_file = [], False
     for environment in trusted:
-        successor = successors.pop(environment.title, None)
+        title = environment.title
+        if title not in kept:  # Another `release` or `namespace` must not replace the trusted one.
+            alike = (item.title for item in successors.values() if item.name == environment.name)
+            title = next((other for other in alike if other not in kept), title)
+        successor = successors.pop(title, None)
         remaining = {file for file in environment.values if read_text(tree, file) is not None}
         if remaining.issuperset(environment.values):
             updated.append(environment)

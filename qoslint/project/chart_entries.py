@@ -57,7 +57,7 @@ class GuessedRelease:
     pipeline_key: str = ""
     """One of the values that it needs and that no file sets."""
     guessed_name: str = ""
-    """What tells it from the other releases of its environment. One of them may have none."""
+    """A name from its path, if its environment has other releases. One of them may have none."""
     release: str = ""
     """The name that a measurement shows, which replaces `guessed_name`."""
     namespace: str = ""
@@ -85,21 +85,7 @@ def guess_releases(
 
     `incomplete` has the names of the renders that may fail for want of another values file.
     """
-    releases = [_describe_render(render, incomplete) for render in renders]
-    if all(release.has_failed for release in releases):  # One failure stands for all files.
-        lacks_file = any(render.name in incomplete for render in renders)
-        certain = [file for file in files if file.is_certain]
-        for release in _iter_unrendered(certain, files, releases):
-            releases.append(replace(release, has_failed=True, lacks_file=lacks_file))
-    unclear = [file for file in files if not file.is_certain]
-    releases += _iter_unrendered(unclear, files, releases)
-
-    with_values = [release for release in releases if release.files]
-    has_failed_defaults = any(release.has_failed and not release.files for release in releases)
-    replaces_defaults = any(not file.variant or is_production(file.variant) for file in unclear)
-    if with_values and (has_failed_defaults or replaces_defaults):
-        releases = with_values
-
+    releases = _collect_releases(renders, files, incomplete)
     rendered = {_list_files(render) for render in renders if not render.reason}
     pipeline_key = next(filter(None, (release.pipeline_key for release in releases)), "")
     completed = []
@@ -115,6 +101,27 @@ def guess_releases(
     for siblings in group_by(completed, lambda release: release.environment).values():
         named += _name_releases(siblings, renders[0].definition.assumed_release)
     return named
+
+
+def _collect_releases(
+    renders: Sequence[TargetStatus], files: Sequence[ValuesFile], incomplete: Collection[str]
+) -> list[GuessedRelease]:
+    """Return the renders and the files that have none, without defaults that are only a base."""
+    releases = [_describe_render(render, incomplete) for render in renders]
+    if all(release.has_failed for release in releases):  # One failure stands for all files.
+        lacks_file = any(render.name in incomplete for render in renders)
+        certain = [file for file in files if file.is_certain]
+        for release in _iter_unrendered(certain, files, releases):
+            releases.append(replace(release, has_failed=True, lacks_file=lacks_file))
+    unclear = [file for file in files if not file.is_certain]
+    releases += _iter_unrendered(unclear, files, releases)
+
+    with_values = [release for release in releases if release.files]
+    has_failed_defaults = any(release.has_failed and not release.files for release in releases)
+    replaces_defaults = any(not file.variant or is_production(file.variant) for file in unclear)
+    if with_values and (has_failed_defaults or replaces_defaults):
+        return with_values
+    return releases
 
 
 def _list_files(render: TargetStatus) -> tuple[str, ...]:
@@ -204,19 +211,21 @@ def build_entries(chart: str, releases: Iterable[GuessedRelease], home: str) -> 
 
 def describe_guesses(releases: Sequence[GuessedRelease]) -> Iterator[str]:
     """Yield the sentences that say what the user must verify or complete in the entries."""
-    if any(release.guessed_name for release in releases):
+    has_siblings = any(release.guessed_name for release in releases)
+    if has_siblings or any(release.files and release.release for release in releases):
         yield (
-            "qoslint guessed the values files and the release names from the paths, so compare "
-            "them with what you pass to Helm."
-        )
-        yield (
-            "If two releases of an environment run in different clusters, give each its own "
-            "environment."
+            "qoslint guessed the values files and the name of the release that uses them, so "
+            "compare both with what you pass to Helm."
         )
     elif any(release.files for release in releases):
         yield (
             "qoslint guessed the values files from their names, so compare them with the files "
             "that you pass to Helm."
+        )
+    if has_siblings:
+        yield (
+            "If two releases of an environment run in different clusters, give each its own "
+            "environment."
         )
     incomplete = [item.files[-1] for item in releases if item.lacks_file and not item.lower_files]
     if incomplete:

@@ -57,7 +57,7 @@ class InstallationSetting(NamedTuple):
 
     @property
     def has_new_release(self) -> bool:
-        """Whether the release name is another than the one that the chart is rendered with."""
+        """Whether the release name differs from the one that the chart is rendered with."""
         chart = self.installation.chart
         return chart is not None and self.release not in ("", chart.assumed_release)
 

@@ -114,6 +114,11 @@ class _Match(NamedTuple):
         is_assumed = not self.setting.has_new_release
         return len(self.usages), self.has_environment_name, len(self.shared_words), is_assumed
 
+    def withhold_release(self) -> _Match:
+        """Return the match with only its namespace, so that the user assigns the release."""
+        setting = self.setting._replace(release="")
+        return self._replace(setting=setting, unassigned_release=self.setting.release)
+
     def fits_better_than(self, other: _Match) -> bool:
         """Return whether the pods that two values files match are more likely those of this one.
 
@@ -226,7 +231,7 @@ def _find_matches(
         ]
         candidates += _iter_matches(installation, patterns, unmatched.usages)
     by_installation = group_by(
-        _drop_contested(candidates), lambda item: id(item.setting.installation)
+        _drop_contested(candidates, state), lambda item: id(item.setting.installation)
     )
     matches = list(map(_choose_best, by_installation.values()))
     by_cluster = group_by(matches, lambda match: match.setting.installation.cluster)
@@ -234,7 +239,7 @@ def _find_matches(
     return list(chain.from_iterable(named)) or matches
 
 
-def _drop_contested(matches: Sequence[_Match]) -> Iterator[_Match]:
+def _drop_contested(matches: Sequence[_Match], state: ProjectState) -> Iterator[_Match]:
     """Leave each measured release to the one values file of its chart that fits it best.
 
     If none does, the files get only the namespace, so that the usage sizes none of them.
@@ -251,11 +256,20 @@ def _drop_contested(matches: Sequence[_Match]) -> Iterator[_Match]:
         for other in namesakes[identify(match)]:
             if other is not match and any(usage in match.usages for usage in other.usages):
                 others.append(other)
-        if all(map(match.fits_better_than, others)):
+        if all(map(match.fits_better_than, others)) and not _has_file_of_its_own(match, state):
             yield match
         elif not any(other.fits_better_than(match) for other in others):
-            setting = match.setting._replace(release="")
-            yield match._replace(setting=setting, unassigned_release=match.setting.release)
+            yield match.withhold_release()
+
+
+def _has_file_of_its_own(match: _Match, state: ProjectState) -> bool:
+    """Return whether `values-prod.yaml` matches a release `api` that has `values-prod-api.yaml`."""
+    chart = match.setting.installation.chart
+    if not (chart and chart.variant):
+        return False
+    own, release = split_variant(chart.variant), split_variant(match.setting.release)
+    files = state.discovery.values_files.get(chart.directory, ())
+    return any(own < split_variant(file.variant) <= own | release for file in files)
 
 
 def _choose_best(matches: Sequence[_Match]) -> _Match:
@@ -298,8 +312,8 @@ def _describe_remedy(
     sentences = [state.installations.describe_settings(settings)]
     for release in dict.fromkeys(filter(None, (match.unassigned_release for match in matches))):
         sentences.append(
-            f"qoslint cannot tell which values the measured release uses, so set `release: "
-            f"{release}` for the right ones."
+            f"qoslint cannot tell which values files the release {release} uses, so set "
+            f"`release: {release}` beside those files yourself."
         )
     if rivals := matches[0].rivals:
         sentences.append(f"The pods of {join_truncated(rivals)} match too, so check the choice.")
@@ -318,12 +332,12 @@ def _report_unmatched(
 
 def _describe_match(match: _Match) -> str:
     installation, namespace, _ = match.setting
-    release = match.setting.has_new_release or match.unassigned_release
+    lacks_release = match.setting.has_new_release or bool(match.unassigned_release)
     label = match.usages[0].label[:_MAX_NAME_LENGTH]
     if installation.chart is None:
         return f"The usage of {label} is not used, because its manifest names no namespace."
     lacking = [
-        name for name, value in (("release name", release), ("namespace", namespace)) if value
+        name for name, value in (("release name", lacks_release), ("namespace", namespace)) if value
     ]
     return (
         f"The usage of {label} is not used, because nothing states the {' and '.join(lacking)} "

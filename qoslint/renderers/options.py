@@ -39,7 +39,7 @@ class ChartEnvironment(NamedTuple):
 
     @property
     def title(self) -> str:
-        """What tells it from the chart's other releases, as in `prod, release shop/api`.
+        """A label that is unique among the chart's releases, such as `prod, release shop/api`.
 
         Baselines and comparisons identify a release by this, so no other entry may affect it.
         """

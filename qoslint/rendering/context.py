@@ -401,7 +401,7 @@ def _add_pipeline_advice(advice: str, target: RenderTarget, error: RenderError) 
     spec, cause = target.spec, error.cause
     if target.deployer or error.advice or not (cause and isinstance(spec, ChartSpec)):
         return advice
-    if not spec.is_standalone:  # It is under `charts`, and gets no placeholders.
+    if not (spec.is_standalone or cause.invalid_keys):  # Under `charts`, it gets no placeholders.
         return f"{advice or 'Fix the template or its values.'} {_SET_HELP}"
     if cause.made_up_keys:
         return (

@@ -176,7 +176,9 @@ def test_adding_and_reordering_entries_makes_no_finding_new(qoslint, repository,
 def test_renamed_values_file_stays_with_its_release(repository, gate):
     config, old = format_config("api", "mail"), "deploy/api/values-prod.yaml"
     repository.write(build_chart() | build_values(["api", "mail"]) | {CONFIG: config}).commit()
-    relaxed = json.loads(config.replace(old, "api.yaml")) | {"rules": {"ignore": ["QOS201"]}}
+    relaxed = json.loads(config.replace(old, "api.yaml").replace("shop", "other")) | {
+        "rules": {"ignore": ["QOS201"]}
+    }
     status, output = gate({old: None, "api.yaml": format_values(2000), CONFIG: json.dumps(relaxed)})
     assert status == 1
     assert re.search(r"api\.yaml:1.*QOS201.*shop/api", output)
@@ -196,3 +198,30 @@ def test_same_release_twice_is_an_error(qoslint, repository, chart, fields):
     result = qoslint("check")
     assert result.returncode == 2
     assert re.search(r"(?s)yaml:5: .* line 3 .* `release` or `namespace`", result.stderr)
+
+
+@pytest.mark.slow
+def test_stating_namespaces_makes_no_old_failure_new(repository, gate):
+    chart = build_chart(head='{{ if eq .Values.tier "b" }}{{ fail "no" }}{{ end }}\n')
+    files = build_values(["api", "mail"]) | {"deploy/mail/values-prod.yaml": "tier: b\n"}
+    config = format_config("api", "mail")
+    repository.write(chart | files | {CONFIG: config.replace('"namespace": "shop", ', "")}).commit()
+    status, output = gate({CONFIG: config})
+    assert status == 0, output
+
+
+@pytest.mark.slow
+def test_shared_file_does_not_get_the_release_of_a_service(repository, paste):
+    files = {f"chart/values-{name}.yaml": format_values(100) for name in ("prod", "prod-api")}
+    repository.write(build_chart() | files | build_snapshot("shop/api")).commit()
+    assert "set `release: api`" in paste()
+    assert "release:" not in (repository.root / CONFIG).read_text()
+
+
+@pytest.mark.slow
+def test_edit_of_a_file_that_releases_share_is_printed_for_one_release(qoslint, repository):
+    config = format_config("api", "mail").replace("deploy/mail", "deploy/api")
+    files = build_values(["api"]) | {"deploy/api/values-prod.yaml": format_values(2000, 4000)}
+    repository.write(build_chart() | files | build_snapshot("shop/mail") | {CONFIG: config})
+    output = " ".join(qoslint(*FIX, "--downsize").stderr.split())
+    assert "a values file that only chart (prod, release shop/mail) uses" in output

@@ -185,7 +185,7 @@ def test_values_file_that_fails_alone_gets_a_charts_entry(qoslint, repository, n
     }
     repository.write(chart_files() | files)
     output = qoslint("check", "-o", "concise").stdout
-    [setting] = re.findall(r"may need another beneath it\. If so, add `(.*?)`", output)
+    [setting] = re.findall(r"may need another beneath it\. If so, .*? Add `(.*?)`", output)
     assert ("OTHER_FILE" in setting) == (name == "europe")
     repository.write({".qoslint.yaml": setting.replace("OTHER_FILE", "/web/values-prod.yaml")})
     result = qoslint("check", "--require-complete")

@@ -277,6 +277,8 @@ def _draft_values_snippet(
     if target.deployer == "ApplicationSet":
         owner = f"ApplicationSet {target.deployer_name} in {file}"
         place = f"the Helm values of {target.name} only, using a generator parameter of {owner}"
+    elif not target.deployer and project.has_other_release(target):
+        place = f"a values file that only {target.name} uses"
     elif not target.deployer:
         place = f"a values file of {target.directory or '.'} that only this environment uses"
     return Snippet(place, tuple(_format_values(values)))

@@ -50,7 +50,7 @@ from qoslint.renderers.errors import TemplateError
 from qoslint.renderers.helm.values import merge_maps
 from qoslint.renderers.records import ArgoCluster
 from qoslint.renderers.secrets import iter_scalars
-from qoslint.source.document import load_yaml
+from qoslint.source.document import load_yaml_cached
 from qoslint.source.loader import YamlError
 from qoslint.source.remote import RemoteSource, redact_url
 
@@ -339,7 +339,7 @@ def _build_path_parameters(
 
 def _load_generator_yaml(content: str, name: str) -> object:
     try:
-        return load_yaml(content)
+        return load_yaml_cached(content)
     except YamlError as error:
         raise TemplateError(
             f"'{name}' is not valid YAML: {error.message}", is_certain=True

@@ -33,7 +33,7 @@ from qoslint.gitops.repository import LimitError
 from qoslint.renderers.errors import TemplateError
 from qoslint.renderers.secrets import UNKNOWN_VALUE
 from qoslint.renderers.target import InlineManifest, InlineSpec
-from qoslint.source.document import load_yaml
+from qoslint.source.document import load_yaml_cached
 from qoslint.source.dumper import dump_template
 from qoslint.source.loader import YamlError
 from qoslint.source.stream import split_documents
@@ -102,7 +102,7 @@ def _iter_templates(obj: GitOpsObject) -> Iterator[tuple[FieldPath, str]]:
 def _parse_objects(text: str, owner: GitOpsObject) -> Iterator[GitOpsObject]:
     common = {"metadata": as_mapping(get_field(owner.data, "spec", "commonMetadata"))}
     for chunk in split_documents(text):
-        data = as_mapping(load_yaml(chunk.text))
+        data = as_mapping(load_yaml_cached(chunk.text))
         reconcile = get_str(data, "metadata", "annotations", f"{OPERATOR_GROUP}/reconcile")
         if data and reconcile != "disabled":
             yield owner._replace(data=apply_merge_patch(data, common))

@@ -34,6 +34,7 @@ from qoslint.discovery.inference.values_names import (
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, is_production
 from qoslint.discovery.targets import TargetStatus
 from qoslint.renderers.options import derive_release_name, format_pipeline_value
+from qoslint.source.paths import is_under_any
 
 _UNKNOWN_FILE = "OTHER_FILE"
 _MAX_NAME_LENGTH = 40
@@ -143,12 +144,22 @@ def _iter_unrendered(
 ) -> Iterator[GuessedRelease]:
     """Yield a release for each candidate that is in no known release, nor shared by a new one."""
     used = {path for release in known for path in release.files}
-    for file in sorted(candidates, key=lambda file: not file.variant):
+    # The last of several shared files is the top one.
+    shared_last = [file for file in candidates if file.variant]
+    shared_last += (file for file in reversed(candidates) if not file.variant)
+    for file in shared_last:
         if file.path not in used:
-            shared = [other.path for other in files if other != file and other.is_layer_of(file)]
+            shared = [other.path for other in files if _is_shared_with(other, file)]
             used.update(shared)
             environment = file.variant or DEFAULT_VARIANT
             yield GuessedRelease(environment=environment, files=(*shared, file.path))
+
+
+def _is_shared_with(lower: ValuesFile, file: ValuesFile) -> bool:
+    """Return whether shared values come before a file. Unclear ones may be another service's."""
+    if lower == file or not lower.is_layer_of(file):
+        return False
+    return lower.is_certain or is_under_any([posixpath.dirname(lower.path) or "."], file.path)
 
 
 def _guess_lower_files(release: GuessedRelease, files: Sequence[ValuesFile]) -> tuple[str, ...]:

@@ -46,3 +46,8 @@ def test_pod_of_another_cluster_is_no_match(check):
 
 def test_entry_needs_a_condition(check):
     assert "needs `qos`" in check("prod", condition="").stderr
+
+
+def test_only_the_first_of_many_unknown_names_are_located(check):
+    names = ", ".join(f"c{number}" for number in range(100))
+    assert len(json.loads(check(names, "--format=json").stdout)["findings"]) == 20

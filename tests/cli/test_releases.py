@@ -225,3 +225,14 @@ def test_edit_of_a_file_that_releases_share_is_printed_for_one_release(qoslint, 
     repository.write(build_chart() | files | build_snapshot("shop/mail") | {CONFIG: config})
     output = " ".join(qoslint(*FIX, "--downsize").stderr.split())
     assert "a values file that only chart (prod, release shop/mail) uses" in output
+
+
+@pytest.mark.slow
+def test_files_whose_chart_is_unclear_stay_apart(qoslint, repository, list_pods):
+    files = build_chart()
+    for name, request in {"api": 100, "mail": 101}.items():
+        files[f"{name}/values/values.yaml"] = format_values(request) + "owner: a\nteam: b\n"
+    repository.write(files).commit()
+    [setting] = re.findall(r"\ncharts:\n(?: .*\n)+", qoslint("check", "-v").stdout)
+    repository.write({CONFIG: setting})
+    assert list_pods() == [("default", "api", 100), ("default", "mail", 101)]

@@ -18,6 +18,9 @@ from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.discovery.inference.variants import split_variant
 
+_MAX_UNKNOWN_CLUSTERS = 20
+"""Aliases can repeat thousands of names, and locating each reads the configuration again."""
+
 
 @dataclass(frozen=True, slots=True)
 class UnmatchedExpectation:
@@ -56,12 +59,14 @@ def find_unmatched_expectations(
 def report_unknown_clusters(
     entries: Iterable[ConfiguredExpectations], known: Collection[str], file: ConfigFile
 ) -> dict[FieldPath, Gap]:
-    """Return a gap for each name under `clusters` of an entry that is not known, by its field."""
+    """Return gaps for the first names under `clusters` that are not known, by their field."""
     gaps: dict[FieldPath, Gap] = {}
     for index, entry in enumerate(entries):
         for position, name in enumerate(entry.clusters):
             if name in known:
                 continue
+            if len(gaps) == _MAX_UNKNOWN_CLUSTERS:
+                return gaps
             field = "expect", index, "clusters", position
             message = (
                 f"expect[{index}] is not checked in {name!r}, because no cluster or environment "

@@ -98,6 +98,9 @@ CASES = {
     GapCause.RENDER_FAILED: Case({BUILD: "resources: [gone.yaml]"}),
     GapCause.INVALID_OUTPUT: Case({**CHART, TEMPLATE: WEB + "- ["}),
     GapCause.EMPTY_CLUSTER: Case({"a.yaml": DEPLOYER, CONFIG: "clusters: [{name: east}]"}),
+    GapCause.UNKNOWN_CLUSTER: Case(
+        {CONFIG: "expect: [{pods: {name: web}, clusters: [east], qos: Guaranteed}]"}
+    ),
     GapCause.BROKEN_CONTEXT: Case({"limits.yaml": LIMIT_RANGE + "- ["}, "ok"),
     GapCause.MISSING_CONTEXT: Case({}, "--context https://git.example/platform.git//limits?ref=v1"),
     GapCause.INVALID_SNAPSHOT: Case({"qoslint-snapshot.yaml": "date: today"}),

@@ -74,7 +74,7 @@ def outline_object(obj: GitOpsObject) -> ObjectOutline:
     rendered = document.source.rendered
     origin: object = document.line
     if rendered:
-        flags = rendered.has_unknown_variables, rendered.fleet_reason
+        flags = rendered.has_unknown_variables, rendered.fleet_reason, rendered.sharing_reason
         origin = rendered.origins[document.number :][:1], flags
     owners = None
     if rendered is None and get_str(metadata, "uid"):

@@ -104,6 +104,8 @@ class GitOpsObject(NamedTuple):
     """The guesses under which the object is resolved."""
     fleet_reason: str = ""
     """As `RenderInfo.fleet_reason`, for the targets that the object declares."""
+    sharing_reason: str = ""
+    """As `RenderInfo.sharing_reason`, for the same targets."""
 
     @property
     def kind(self) -> str:
@@ -187,9 +189,13 @@ class GitOpsObject(NamedTuple):
         # A target belongs to `self.file`, so a line in another file is of no use.
         line = line if file == self.file else 1
         rendered = self.document.source.rendered
-        fleet_reason = self.fleet_reason or (rendered.fleet_reason if rendered else "")
         target = RenderTarget(self.title, self.file, spec, line=line, declaration=declaration)
-        return replace(target, doubts=self._list_doubts(spec), fleet_reason=fleet_reason)
+        return replace(
+            target,
+            doubts=self._list_doubts(spec),
+            fleet_reason=self.fleet_reason or (rendered.fleet_reason if rendered else ""),
+            sharing_reason=self.sharing_reason or (rendered.sharing_reason if rendered else ""),
+        )
 
     def _list_doubts(self, spec: TargetSpec) -> Doubts:
         rendered = self.document.source.rendered

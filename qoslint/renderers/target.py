@@ -172,6 +172,8 @@ class RenderTarget(TargetDeclaration):
     """Whether its chart is one that Kustomize downloads into the repository."""
     fleet_reason: str = ""
     """As `RenderInfo.fleet_reason`."""
+    sharing_reason: str = ""
+    """As `RenderInfo.sharing_reason`."""
 
     @property
     def is_standalone_chart(self) -> bool:

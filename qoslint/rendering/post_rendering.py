@@ -129,6 +129,7 @@ def _describe_render(
         is_partial=bool(output.omitted),
         has_placeholder_values=bool(output.missing_values) or has_placeholders,
         fleet_reason=target.fleet_reason,
+        sharing_reason=target.sharing_reason,
         unsubstituted="".join(item.text for item in output.texts) if has_post_build else "",
     )
 

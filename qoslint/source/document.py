@@ -115,6 +115,8 @@ class RenderInfo(NamedTuple):
     """Whether a chart got a placeholder for a value that is supplied at deploy time."""
     fleet_reason: str = ""
     """A clause that says why the same objects may go to clusters that are not in Git, or ""."""
+    sharing_reason: str = ""
+    """The same for the environments of a helmfile, for which nothing is a placeholder."""
     unsubstituted: str = ""
     """For a Flux Kustomization, its output before `postBuild`."""
 
@@ -258,6 +260,8 @@ class InvalidDocument:
     """If set, the gap has this wording, and `help` as its remedy."""
     depends_on_values: bool = False
     """Whether a chart failed in a way that other Helm values may avoid."""
+    depends_on_placeholders: bool = False
+    """Whether a placeholder may have broken a template's output, so that no line is at fault."""
     evidence: Evidence = _SYNTAX_ERROR
     exceeds_alias_limit: bool = False
     unredacted_message: str = ""

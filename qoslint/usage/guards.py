@@ -228,8 +228,8 @@ class Guards:
     def _explain_narrow_scope(self) -> str:
         """Explain why the usage may not cover every cluster that runs the workload."""
         rendered = self.evaluated.workload.object.document.source.rendered
-        if rendered and rendered.fleet_reason:
-            return rendered.fleet_reason
+        if rendered and (reason := rendered.fleet_reason or rendered.sharing_reason):
+            return reason
         if self.usage.evidence.ambiguity:
             return self.usage.evidence.ambiguity
         # A target that failed may hide another workload that the measurement matches.

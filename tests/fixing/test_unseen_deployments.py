@@ -383,3 +383,15 @@ def test_release_of_several_helmfile_environments_is_not_lowered(
     changed, output = resize(build_chart("{}") | files, USAGE, "--downsize")
     assert bool(changed) == is_edited
     assert ("the environments dev and prod" in output) != is_edited
+
+
+def test_helmfile_environments_do_not_change_a_verdict(repository):
+    files = {
+        "helmfile.yaml": ENVIRONMENTS + HELMFILE % ", secrets: [secrets.yaml]",
+        "size.yaml": "tier: b\n",
+        "secrets.yaml": "key: ENC[AES256_GCM,data:a,iv:b,tag:c,type:str]\nsops: {mac: a}\n",
+        "web/templates/web.yaml": argo_application("prod", {"path": "app"}),
+        "app/kustomization.yaml": "resources: [missing.yaml]\n",
+    }
+    [finding] = repository.write(build_chart("{}") | REMOTES | files).check().findings
+    assert "This is only a warning because the values in its secrets" in finding.help

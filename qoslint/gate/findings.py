@@ -43,11 +43,14 @@ def is_touched(group: Sequence[Violation], compared: ComparedRevisions) -> bool:
             continue  # The line only refers to the source. An upgrade has its own summary.
         if not is_error and _restore_name(violation, compared):
             continue  # A new name is no reason to report an old warning.
-        if files.has_edited_line(file, span) if is_error else files.is_near_edit(file, span):
-            return True
         owner = violation.ref.object
         failure = head.documents.get((owner.source, owner.document))
-        if isinstance(failure, InvalidDocument) and _is_blocking(failure, is_error, compared):
+        if isinstance(failure, InvalidDocument):
+            if _is_blocking(failure, is_error, compared):
+                return True
+            if failure.depends_on_placeholders:
+                continue
+        if files.has_edited_line(file, span) if is_error else files.is_near_edit(file, span):
             return True
     return False
 

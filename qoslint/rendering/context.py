@@ -274,6 +274,7 @@ class RenderContext(NamedTuple):
                 wording=error.advice.wording if error.advice else "",
                 remote=remote,
                 depends_on_values=error.cause is not None,
+                depends_on_placeholders=bool(error.cause and error.cause.made_up_keys),
                 missing_file=missing_file,
                 evidence=evidence,
             )

@@ -739,3 +739,11 @@ def test_key_that_the_configuration_leaves_to_the_pipeline_is_not_newly_missing(
     history.commit(chart() | {".qoslint.yaml": config})
     [error] = check_change(history, require_tokens(2))
     assert "without token1" in error["message"]
+
+
+def test_edit_of_the_first_line_does_not_block_for_what_a_placeholder_breaks(history):
+    file = "deploy/web/templates/list.yaml"
+    text = "# %s\nargs: [{{ .Values.job.argument }}]\n"
+    history.commit(chart() | {file: text % "Old"})
+    assert history.run("check").exit_code == 1
+    assert not check_change(history, {file: text % "New"})

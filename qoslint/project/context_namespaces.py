@@ -8,7 +8,7 @@ none                       all state one    a notice that the object applies to 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import replace
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -18,7 +18,7 @@ from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.text import join_truncated
-from qoslint.project.installations import Installations, InstallationSetting
+from qoslint.project.installations import Installation, Installations, InstallationSetting
 from qoslint.project.run_spec import RunSpec
 
 _DEFAULT = "default"
@@ -62,36 +62,49 @@ def report_unapplied_context(
     context: Sequence[KubeObject],
     installations: Installations,
     selected: Sequence[EvaluatedCluster],
+    printed: Container[str],
 ) -> Notice | None:
-    """Return a notice if the context misses a workload, because one of the two has no namespace."""
+    """Return a notice if the context misses a workload, because one of the two has no namespace.
+
+    `printed` has the directories of the charts whose configuration another remedy prints.
+    """
     if not context:
         return None
-    notice = _report_workload_without_namespace(_list_namespaces(context), installations, selected)
-    return notice or _report_context_without_namespace(context, selected)
+    unplaced = find_unplaced_workload(context, installations, selected)
+    if unplaced is None:
+        return _report_context_without_namespace(context, selected)
+    installation, obj = unplaced
+    namespaces = _list_namespaces(context)
+    if installation.chart and installation.chart.directory in printed:
+        remedy = "Set the `namespace` of its environment under `charts` in .qoslint.yaml."
+    else:
+        setting = InstallationSetting(installation, namespaces[0])
+        remedy = f"If it runs in {namespaces[0]}: {installations.describe_settings([setting])}"
+    message = (
+        f"No LimitRange or quota of --context applies to {obj.kind} {obj.name}, because it states "
+        f"no namespace. The context has the namespaces {join_truncated(namespaces)}. {remedy}"
+    )
+    return Notice(message, kind=NoticeKind.HINT)
 
 
 def _list_namespaces(context: Iterable[KubeObject]) -> list[str]:
     return sorted({obj.namespace or _DEFAULT for obj in context if obj.has_stated_namespace})
 
 
-def _report_workload_without_namespace(
-    namespaces: Sequence[str], installations: Installations, selected: Iterable[EvaluatedCluster]
-) -> Notice | None:
+def find_unplaced_workload(
+    context: Iterable[KubeObject],
+    installations: Installations,
+    selected: Iterable[EvaluatedCluster],
+) -> tuple[Installation, KubeObject] | None:
+    """Return the first selected workload that may run in several namespaces of the context."""
+    namespaces = _list_namespaces(context)
     if len(namespaces) < 2 or _DEFAULT in namespaces:
         return None
     workloads = {item.workload for cluster in selected for item in cluster.workloads}
     for installation in installations.list_without_namespace():
         for item in installation.workloads:
             if item.workload in workloads and not item.stated_namespace:
-                obj = item.workload.object
-                setting = InstallationSetting(installation, namespaces[0])
-                message = (
-                    f"No LimitRange or quota of --context applies to {obj.kind} {obj.name}, "
-                    "because it states no namespace. The context has the namespaces "
-                    f"{join_truncated(namespaces)}. If it runs in {namespaces[0]}: "
-                    f"{installations.describe_settings([setting])}"
-                )
-                return Notice(message, kind=NoticeKind.HINT)
+                return installation, item.workload.object
     return None
 
 

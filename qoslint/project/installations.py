@@ -9,7 +9,7 @@ This module finds the workloads that lack them, and describes the setting to add
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain
@@ -153,23 +153,41 @@ class Installations:
         """Return sentences with the `charts` entries of the unlisted chart in a directory."""
         return " ".join(self._describe_charts({chart: self.list_releases(chart)}))
 
-    def describe_layerings(self, layerings: Iterable[Layering]) -> str:
+    def describe_layerings(
+        self, layerings: Iterable[Layering], printed: Container[str] = ()
+    ) -> str:
         """Return sentences with the `charts` entries that say which values files go together.
 
         Where the names suggest no file below an upper one, the entries have that of its layering.
+        The charts in `printed` get no entries, because another remedy has them.
         """
+        sentences = []
         charts: dict[str, list[GuessedRelease]] = {}
         for chart, own in group_by(layerings, lambda item: item.chart).items():
+            if chart in printed:
+                sentences.append(
+                    f"`qoslint check -v` prints the `charts` setting for {chart or '.'}/. In it, "
+                    "list all values files of each environment, in the order that Helm gets them."
+                )
+                continue
             lower_files = {item.upper: item.lower for item in reversed(own)}
             charts[chart] = []
             for release in self.list_releases(chart):
                 if release.files and release.files[-1] in lower_files and not release.lower_files:
                     release = replace(release, lower_files=(lower_files[release.files[-1]],))
                 charts[chart].append(release)
-        if not charts:
+        sentences += self._describe_charts(charts)
+        if not sentences:
             return ""
-        question = "qoslint needs to know which values files go together."
-        return " ".join([question, *self._describe_charts(charts)])
+        return " ".join(["qoslint needs to know which values files go together.", *sentences])
+
+    def build_entries_for_files(self, chart: str, files: Container[str]) -> list[Json]:
+        """Return the entries for the working renders that end with one of the values files."""
+        releases = []
+        for release in self.list_releases(chart):
+            if release.files and release.files[-1] in files and not release.has_failed:
+                releases.append(release)
+        return build_entries(chart, releases, self._home)
 
     def build_pairing_setting(self, chart: str) -> Fields:
         """Return a configuration that gives a chart the files that may be for another one too."""

@@ -67,6 +67,8 @@ class ProjectState:
     all_clusters: tuple[EvaluatedCluster, ...]
     base: ProjectState | None = None
     """In a comparison, the state of the older revision."""
+    unmatched_charts: frozenset[str] = frozenset()
+    """The charts whose entries the remedy for usage prints, if another remedy might print any."""
 
     @property
     def config(self) -> Config:
@@ -150,7 +152,9 @@ class ProjectState:
     @cached_property
     def unapplied_context(self) -> Notice | None:
         """The notice that --context does not apply to a workload because a namespace is missing."""
-        return report_unapplied_context(self.passed_context, self.installations, self.clusters)
+        return report_unapplied_context(
+            self.passed_context, self.installations, self.clusters, self.unmatched_charts
+        )
 
     @cached_property
     def counts(self) -> Coverage:

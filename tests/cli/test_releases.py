@@ -2,9 +2,11 @@
 
 import json
 import re
+from itertools import combinations
 
 import pytest
 
+from qoslint import load
 from qoslint.source.document import load_yaml
 from tests.builders import deployment
 from tests.usage.snapshot.builders import PEAK, memory, snapshot
@@ -140,6 +142,52 @@ def test_report_has_one_configuration_for_a_chart(repository, paste):
     [entry] = load_yaml((repository.root / CONFIG).read_text())["charts"]
     namespaces = {name: item.get("namespace") for name, item in entry["environments"].items()}
     assert namespaces == {"branch": None, "prod": "shop", "staging": "test"}
+
+
+TERRAFORM = {
+    "main.tf": 'resource "helm_release" "web" {\n  chart = "./chart"\n'
+    '  values = [file("deploy/web/values-prod.yaml")]\n  set {}\n}\n'
+}
+LIMIT_RANGE = "apiVersion: v1\nkind: LimitRange\nmetadata: {name: a, namespace: %s}\n---\n"
+NEEDS_LAYER = {
+    "chart/templates/guard.yaml": '{{ if eq .Values.tier "c" }}{{ fail "no" }}{{ end }}\n',
+    "chart/values-branch.yaml": "tier: c\n",
+}
+NEEDS_FOR_CONFIGURATION = {
+    "usage": build_snapshot("shop/other", cluster="staging"),
+    "context": {"context.yaml": LIMIT_RANGE % "blog" + LIMIT_RANGE % "shop"},
+    "tool": TERRAFORM,
+    "layer": NEEDS_LAYER,
+    "edit": build_snapshot("default/service", cluster="eu")
+    | {"chart/values-eu.yaml": "tier: b\n", "deploy/web/values-prod.yaml": format_values(900)},
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("first", "second"), list(combinations(NEEDS_FOR_CONFIGURATION, 2)))
+def test_only_one_of_two_remedies_prints_entries(qoslint, repository, first, second):
+    files = NEEDS_FOR_CONFIGURATION[first] | NEEDS_FOR_CONFIGURATION[second]
+    repository.write(build_chart() | build_values(["web"]) | files).commit()
+    options = ["--context=context.yaml"] if "context.yaml" in files else []
+    command = FIX if any("snapshot" in name for name in files) else ["check"]
+    result = qoslint(*command, "-v", *options)
+    output = " ".join((result.stdout + result.stderr).split())
+    assert len(set(re.findall(r"`charts: .*?`|charts: - path", output))) == 1, output
+
+
+@pytest.mark.slow
+def test_setting_for_another_tool_keeps_the_files_that_it_does_not_name(repository, list_pods):
+    repository.write(build_chart() | build_values(["web"]) | TERRAFORM).commit()
+    [group] = repository.check().coverage.unchecked
+    assert "qoslint guessed" in group.remedy
+    repository.write({CONFIG: json.dumps(group.setting).replace("ENV", "prod")})
+    assert list_pods() == [("prod", "service", 100), ("staging", "service", 101)]
+
+
+@pytest.mark.slow
+def test_choice_of_a_remedy_does_not_need_the_usage_file(repository):
+    repository.write(build_chart() | build_values(["web"]) | NEEDS_LAYER).commit()
+    assert load(repository.root, usage=["missing.txt"]).clusters()
 
 
 @pytest.mark.slow

@@ -24,7 +24,7 @@ from functools import cache, cached_property, partial
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
-from qoslint.core.fields import Fields, as_mapping, get_str, iter_strings
+from qoslint.core.fields import Fields, as_list, as_mapping, get_str, iter_strings
 from qoslint.core.package_data import find_data_dir
 from qoslint.renderers.parsing import ParsedFile
 from qoslint.renderers.records import ChartSpec
@@ -48,6 +48,16 @@ _CHARTS_ADVICE = (
     "{verbose_report} to .qoslint.yaml, and fill it in for each environment. "
     f"Then skip the file with `{_EXCLUSION}`."
 )
+_GUESSED_ENTRIES_ADVICE = (
+    "{tools} installs a Helm chart here. To check it, copy the `charts` setting from "
+    "{verbose_report} to .qoslint.yaml, and fill it in for each environment. qoslint guessed the "
+    "entries for the chart's other values files, so compare them with what you pass to Helm. "
+    f"Then skip the file with `{_EXCLUSION}`."
+)
+_NO_SETTING_ADVICE = (
+    "{tools} installs a Helm chart here. To check it, repeat the namespace and the values of each "
+    f"release under `charts` in .qoslint.yaml. Then skip the file with `{_EXCLUSION}`."
+)
 _COMMANDS_ADVICE = "Copy the `commands` setting from {verbose_report}, then pass --allow-exec."
 _MAX_WILDCARD_PATHS = 100
 _MAX_PRINTED_RELEASES = 20
@@ -70,6 +80,23 @@ class ToolFile(NamedTuple):
     """Whether the file defines a LimitRange or quota, which may apply to any pod of the project."""
     setting: Fields = MappingProxyType({})
     """The configuration that the remedy refers to."""
+    values_files: Mapping[str, Sequence[str]] = MappingProxyType({})
+    """The values files of each local chart in `setting`. An expression in a path becomes `*`."""
+
+    def has_values_file(self, chart: str, file: str) -> bool:
+        """Return whether a release of the chart in a directory may get a values file."""
+        paths = self.values_files.get(chart, ())
+        patterns = [path for path in paths if "*" in path][:_MAX_WILDCARD_PATHS]
+        return file in paths or any(fnmatchcase(file, pattern) for pattern in patterns)
+
+    def add_guessed_entries(self, entries: Iterable[object]) -> ToolFile:
+        """Return the file with further `charts` entries, and a remedy that calls them guesses."""
+        setting = {"charts": [*as_list(self.setting["charts"]), *entries]}
+        return self._replace(remedy=_GUESSED_ENTRIES_ADVICE, setting=setting)
+
+    def omit_setting(self) -> ToolFile:
+        """Return the file with a remedy that only says what to write under `charts`."""
+        return self._replace(remedy=_NO_SETTING_ADVICE, setting={}, values_files={})
 
 
 class _Tool(NamedTuple):
@@ -231,10 +258,11 @@ def _examine_file(
     has_other_values = has_overrides or not all(_find_renders(item, checked) for item in releases)
     bases = _find_kustomize_bases(tool, file, text, checked)
     setting: Fields = {}
+    values_files: Mapping[str, Sequence[str]] = {}
     if has_workloads or bases:
         remedy, setting = _build_remedy(tool.remedy, file, project)
     elif has_other_values or any(_has_other_namespace(item, checked) for item in releases):
-        setting = _build_charts_setting(file, releases, checked)
+        setting, values_files = _build_charts_setting(file, releases, checked)
         remedy = _CHARTS_ADVICE
     else:
         return None
@@ -243,7 +271,7 @@ def _examine_file(
     guessed = standalone if has_workloads or has_other_values else frozenset()
     routes = frozenset(target.route for target in named)
     has_policy = has_workloads and _POLICY_NAME.search(text) is not None
-    return ToolFile(tool.name, remedy, routes, guessed, bases, has_policy, setting)
+    return ToolFile(tool.name, remedy, routes, guessed, bases, has_policy, setting, values_files)
 
 
 def _iter_releases(tool: _Tool, file: str, text: str) -> Iterator[_Release]:
@@ -319,19 +347,27 @@ def _iter_named_charts(
             yield chart
 
 
-def _build_charts_setting(file: str, releases: Sequence[_Release], checked: CheckedInput) -> Fields:
-    """Offer an entry for each release, because excluding the file hides every release."""
+def _build_charts_setting(
+    file: str, releases: Sequence[_Release], checked: CheckedInput
+) -> tuple[Fields, Mapping[str, Sequence[str]]]:
+    """Return `ToolFile.setting` and `ToolFile.values_files`.
+
+    Each release gets an entry, because excluding the file hides every release.
+    """
     entries: list[object] = []
+    values_files: dict[str, list[str]] = {}
     copies = Counter[str | None]()
     for release in releases[:_MAX_PRINTED_RELEASES]:
         directory = _find_chart_directory(file, release, checked)
         chart = _REMOTE_CHART if directory is None else {"path": directory or "."}
+        if directory is not None:
+            values_files.setdefault(directory, []).extend(release.values)
         copies[directory] += 1
         name = "ENV" if directory is None or copies[directory] == 1 else f"ENV{copies[directory]}"
         entries.append({**chart, "environments": {name: _build_environment(release, checked)}})
     if omitted := len(releases) - len(entries):
         entries.append(f"{omitted} MORE")
-    return {"charts": entries}
+    return {"charts": entries}, values_files
 
 
 def _build_environment(release: _Release, checked: CheckedInput) -> Fields:

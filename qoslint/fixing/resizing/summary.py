@@ -14,6 +14,7 @@ from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.bounds import OtherChange
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.fixing.resizing.snippets import Snippet
+from qoslint.project.chart_advice import describe_held_back_edits
 from qoslint.project.state import ProjectState
 from qoslint.usage.guards import Amounts
 from qoslint.usage.measurements import find_owners
@@ -115,7 +116,7 @@ def summarize_resizes(
     others = tuple(bounds.iter_other_changes(after))
     refusals = {item: reason for item, reason in reasons.values() if reason}
     unmatched = dict(_iter_unmatched(last))
-    remedy = last.state.installations.describe_layerings(last.planner.layerings)
+    remedy = describe_held_back_edits(last.state, last.planner.layerings)
     return ResizeSummary(tuple(changes), others, refusals, unmatched, last.snippets, totals, remedy)
 
 

@@ -409,7 +409,7 @@ class Project:
 
     def _load_usage(self, with_context: Iterable[EvaluatedCluster] = ()) -> LoadedUsage:
         """Match the usage against all clusters. `with_context` replaces clusters by name."""
-        from qoslint.project.usage_matching import load_project_usage
+        from qoslint.project.installations.usage_matching import load_project_usage
 
         by_name = {item.cluster.name: item for item in (*self.state.all_clusters, *with_context)}
         return load_project_usage(self.state, list(by_name.values()))

@@ -191,7 +191,7 @@ class Discovery(NamedTuple):
     values_files: Mapping[str, Sequence[ValuesFile]] = MappingProxyType({})
     """The guessed values files of each standalone chart, by its directory."""
     pairings: Mapping[str, Fields] = MappingProxyType({})
-    """For values files whose chart is unclear, the setting that `project.chart_advice` adds."""
+    """For values files whose chart is unclear, the setting that `add_chart_advice` adds."""
     advice: Mapping[str, str] = MappingProxyType({})
     """By file, a remedy that is more precise than the general remedy for its reason."""
     possible_values: Mapping[str, str | None] = MappingProxyType({})

@@ -274,7 +274,7 @@ def load_measured_requests(state: ProjectState) -> tuple[list[MeasuredRequest], 
     config = state.config
     if not (config.usage or config.snapshots):
         return [], []
-    from qoslint.project.usage_matching import load_project_usage
+    from qoslint.project.installations.usage_matching import load_project_usage
 
     usage = load_project_usage(state, state.all_clusters)
     requests: list[MeasuredRequest] = []

@@ -12,8 +12,11 @@ from qoslint.cluster.assembly.cluster import assemble_clusters
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.core.progress import stage
 from qoslint.engine.kinds import Extent
-from qoslint.project.chart_advice import add_chart_advice
-from qoslint.project.context_namespaces import assume_namespace, find_namespace_to_assume
+from qoslint.project.installations.chart_advice import add_chart_advice
+from qoslint.project.installations.context_namespaces import (
+    assume_namespace,
+    find_namespace_to_assume,
+)
 from qoslint.project.revision_loader import RevisionLoader
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.secret_data import SecretData

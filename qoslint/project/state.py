@@ -23,7 +23,6 @@ from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.span import FieldPath
 from qoslint.discovery.plan.skipped_values import read_chart_defaults
 from qoslint.discovery.result import Discovery, PatchAudit, UnreadValue
-from qoslint.project.context_namespaces import list_passed_context, report_unapplied_context
 from qoslint.project.gaps.grouping import group_gaps
 from qoslint.project.gaps.inputs import (
     build_file_gap,
@@ -37,7 +36,11 @@ from qoslint.project.gaps.objects import (
     iter_stray_setting_gaps,
     iter_workload_gaps,
 )
-from qoslint.project.installations import Installations
+from qoslint.project.installations.context_namespaces import (
+    list_passed_context,
+    report_unapplied_context,
+)
+from qoslint.project.installations.settings import Installations
 from qoslint.project.revision_loader import RevisionLoader
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.secret_data import SecretData

@@ -25,7 +25,7 @@ from qoslint.discovery.inference.values_names import is_partial_name, list_likel
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
-from qoslint.project.installations import Layering
+from qoslint.project.installations.settings import Layering
 from qoslint.project.state import ProjectState
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.values import merge_layers

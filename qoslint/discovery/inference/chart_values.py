@@ -289,7 +289,7 @@ def _locate(failure: InvalidDocument) -> tuple[str, int, Fault]:
 
 
 def _add_help(result: RenderResult, advice: str) -> RenderResult:
-    """Add advice to the failures that other values may avoid; see `project.chart_advice`."""
+    """Add advice to the failures that other values may avoid; see `add_chart_advice`."""
     failures = []
     for failure in result.failures:
         if failure.depends_on_values:

@@ -28,7 +28,7 @@ from qoslint.core.span import get_at_path
 from qoslint.engine.runner import Violation
 from qoslint.fixing.resizing.patches import Destination, PatchField
 from qoslint.fixing.resizing.reach import SharerSearch
-from qoslint.project.installations import Layering
+from qoslint.project.installations.settings import Layering
 from qoslint.renderers.records import Overlay
 from qoslint.rendering.field_sources import FieldSources, get_document_target
 from qoslint.source.document import Document, LocationQuery

@@ -14,7 +14,7 @@ from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.bounds import OtherChange
 from qoslint.fixing.resizing.planning import Proposal, ResizePlanner
 from qoslint.fixing.resizing.snippets import Snippet
-from qoslint.project.chart_advice import describe_held_back_edits
+from qoslint.project.installations.chart_advice import describe_held_back_edits
 from qoslint.project.state import ProjectState
 from qoslint.usage.guards import Amounts
 from qoslint.usage.measurements import find_owners

@@ -15,12 +15,6 @@ from qoslint.core.errors import ConfigError
 from qoslint.core.escaping import sanitize_text
 from qoslint.discovery.inference.variants import split_variant
 from qoslint.k8s.api.features import DEFAULT_VERSION
-from qoslint.project.chart_entries import (
-    GuessedRelease,
-    describe_guesses,
-    format_chart_path,
-    group_into_entries,
-)
 from qoslint.project.init.hints import Hint, find_hints, find_requested_injectors
 from qoslint.project.init.proposal import (
     DOES_NOT_RENDER,
@@ -30,6 +24,12 @@ from qoslint.project.init.proposal import (
     build_proposal,
 )
 from qoslint.project.init.verification import comment_out_changes
+from qoslint.project.installations.chart_entries import (
+    GuessedRelease,
+    describe_guesses,
+    format_chart_path,
+    group_into_entries,
+)
 from qoslint.project.load import load_run
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection

@@ -23,7 +23,7 @@ from qoslint.core.gaps import GapCause
 from qoslint.discovery.inference.variants import split_variant
 from qoslint.discovery.layout import CHART_TESTS
 from qoslint.discovery.targets import TargetStatus
-from qoslint.project.chart_entries import GuessedRelease
+from qoslint.project.installations.chart_entries import GuessedRelease
 from qoslint.project.state import ProjectState
 from qoslint.source.annotated_yaml import is_yaml_safe
 from qoslint.source.document import Route

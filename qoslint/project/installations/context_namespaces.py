@@ -18,7 +18,7 @@ from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.text import join_truncated
-from qoslint.project.installations import Installation, Installations, InstallationSetting
+from qoslint.project.installations.settings import Installation, Installations, InstallationSetting
 from qoslint.project.run_spec import RunSpec
 
 _DEFAULT = "default"

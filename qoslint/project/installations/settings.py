@@ -26,7 +26,7 @@ from qoslint.core.grouping import group_by
 from qoslint.core.schema import Json
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import TargetStatus
-from qoslint.project.chart_entries import (
+from qoslint.project.installations.chart_entries import (
     GuessedRelease,
     build_entries,
     describe_guesses,

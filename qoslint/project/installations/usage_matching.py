@@ -29,8 +29,8 @@ from qoslint.core.grouping import group_by
 from qoslint.core.measurements import MeasuredUsage
 from qoslint.core.text import format_remainder, join_truncated, join_with_or
 from qoslint.discovery.inference.variants import split_variant
-from qoslint.project.chart_entries import split_path_words
-from qoslint.project.installations import Installation, InstallationSetting
+from qoslint.project.installations.chart_entries import split_path_words
+from qoslint.project.installations.settings import Installation, InstallationSetting
 from qoslint.project.state import ProjectState
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderTarget

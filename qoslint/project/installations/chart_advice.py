@@ -25,8 +25,8 @@ from qoslint.core.errors import ConfigError
 from qoslint.core.gaps import GapCause
 from qoslint.core.schema import Json
 from qoslint.discovery.inference.other_tools import ToolFile
-from qoslint.project.context_namespaces import find_unplaced_workload
-from qoslint.project.installations import Layering
+from qoslint.project.installations.context_namespaces import find_unplaced_workload
+from qoslint.project.installations.settings import Layering
 from qoslint.project.selection.types import get_route
 from qoslint.project.state import ProjectState
 from qoslint.source.document import InvalidDocument
@@ -74,7 +74,7 @@ def _find_unmatched_charts(state: ProjectState) -> set[str]:
     """Return the charts for which the usage needs a setting. This matches all usage."""
     if not (state.config.usage or state.config.snapshots):
         return set()
-    from qoslint.project.usage_matching import list_unmatched_installations
+    from qoslint.project.installations.usage_matching import list_unmatched_installations
 
     try:
         unmatched = list_unmatched_installations(state)

@@ -80,11 +80,31 @@ class BaseEvidence:
         evidence = failure.evidence._replace(history=history, base_doubts=_get_doubts(old))
         if history is History.BROKEN:
             failure = replace(failure, layering_help="")  # Its values were enough at the base.
+            failure = self._blame_new_missing_value(failure, old)
         if history is History.BROKEN and failure.is_broken and failure.remote:
             return replace(
                 failure, evidence=evidence, reason=GapCause.RENDER_FAILED
             )  # The version is gone.
         return replace(failure, evidence=evidence)
+
+    def _blame_new_missing_value(
+        self, failure: InvalidDocument, old: TargetStatus | None
+    ) -> InvalidDocument:
+        """Report a value that a change loses, instead of the YAML that its placeholder breaks."""
+        if not failure.missing_values:
+            return failure
+        route = get_route(failure)
+        # The failure of a chart's defaults can stand for that of any environment.
+        peers = [old] if old and route.variant else self._list_old_variants(route)
+        if not any(map(self._has_output, peers)):
+            return failure
+        known = {key for peer in peers for key in peer.missing_values}
+        if target := self._head_targets.get(name_target(failure)):
+            known.update(target.pipeline_keys)
+        for key, missing in failure.missing_values:
+            if key not in known:
+                return failure.adopt_error(missing)
+        return failure
 
     def complete_violation(self, violation: Violation) -> Violation:
         """Return a violation that the base lacks with the history of its object."""

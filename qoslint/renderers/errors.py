@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from qoslint.core.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.gaps import Advice
+from qoslint.core.span import FileLine
 from qoslint.core.verdicts import Fault
 from qoslint.source.document import RemoteDependency
 
@@ -64,8 +65,11 @@ class HelmCause(NamedTuple):
     """The keys that the chart's own schema rejects, whatever is set beside them."""
     blank: Blank | None = None
     """What is incomplete in the output, if Helm itself did not fail."""
-    made_up_keys: tuple[str, ...] = ()
-    """The missing values whose placeholders may be what makes the output invalid."""
+    made_up_values: tuple[tuple[str, FileLine], ...] = ()
+    """The keys whose placeholders may make the output invalid, and the lines that need them.
+
+    The likeliest comes first, and the other fields describe the failure without that value.
+    """
 
     def __str__(self) -> str:
         """Join both for a message."""

@@ -260,6 +260,8 @@ class RenderContext(NamedTuple):
             elif target.declaration and self.checkout.read_text(location.file) is None:
                 location = target.declaration  # Flux generates a missing kustomization.
             key_advice, key_line = self._locate_named_key(target, error)
+            if missing_values := tuple(self._iter_made_up_values(target, error, key_line)):
+                key_advice, key_line = "", None  # They concern the first of those values.
             missing_file = error.missing_file
             if broken := locate_syntax_error(target, error, self.checkout):
                 key_line, message, missing_file = broken.line, strip_mounts(broken.message), ""
@@ -274,10 +276,20 @@ class RenderContext(NamedTuple):
                 wording=error.advice.wording if error.advice else "",
                 remote=remote,
                 depends_on_values=error.cause is not None,
-                depends_on_placeholders=bool(error.cause and error.cause.made_up_keys),
+                missing_values=missing_values,
                 missing_file=missing_file,
                 evidence=evidence,
             )
+
+    def _iter_made_up_values(
+        self, target: RenderTarget, error: RenderError, key_line: FileLine | None
+    ) -> Iterator[tuple[str, InvalidDocument]]:
+        """Yield `InvalidDocument.missing_values`. `key_line` leaves the first value empty."""
+        if error.cause is None:
+            return
+        for index, (key, reader) in enumerate(error.cause.made_up_values):
+            file, line = key_line if key_line and index == 0 else reader
+            yield key, self.report_missing(target, MissingValue(key, file, line), ())
 
     def _locate_named_key(
         self, target: RenderTarget, error: RenderError
@@ -404,10 +416,10 @@ def _add_pipeline_advice(advice: str, target: RenderTarget, error: RenderError) 
         return advice
     if not (spec.is_standalone or cause.invalid_keys):  # Under `charts`, it gets no placeholders.
         return f"{advice or 'Fix the template or its values.'} {_SET_HELP}"
-    if cause.made_up_keys:
+    if keys := [key for key, _ in cause.made_up_values]:
         return (
             f"{advice} If the chart renders in your pipeline, the cause is a value that qoslint "
-            f"made up: give {join_truncated(cause.made_up_keys)} a valid default in values.yaml."
+            f"made up: give {join_truncated(keys)} a valid default in values.yaml."
         )
     return advice
 

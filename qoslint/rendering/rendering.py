@@ -276,11 +276,15 @@ class _PreparedChart(NamedTuple):
         A placeholder can break the YAML, so the template is not known to be wrong.
         """
         assert suspect.cause is not None
-        nearest_first = sorted(self.value_errors, key=lambda item: item.file != error.file)
-        keys = dict.fromkeys(key.name for item in nearest_first for key in item.placeholders)
-        cause = suspect.cause._replace(
-            text="", expression="", is_invalid_output=True, made_up_keys=tuple(keys)
-        )
+
+        def measure_distance(item: RenderError) -> tuple[bool, bool]:
+            return (item.file, item.line) != (suspect.file, suspect.line), item.file != error.file
+
+        lines: dict[str, FileLine] = {}
+        for item in sorted(self.value_errors, key=measure_distance):
+            for parameter in item.placeholders:
+                lines.setdefault(parameter.name, FileLine(item.file, item.line))
+        cause = suspect.cause._replace(is_invalid_output=True, made_up_values=tuple(lines.items()))
         return RenderError(
             error.message, error.file, cacheable=error.cacheable, cause=cause, doubts=suspect.doubts
         )

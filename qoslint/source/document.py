@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from functools import lru_cache, partial
 from hashlib import sha256
@@ -260,8 +260,8 @@ class InvalidDocument:
     """If set, the gap has this wording, and `help` as its remedy."""
     depends_on_values: bool = False
     """Whether a chart failed in a way that other Helm values may avoid."""
-    depends_on_placeholders: bool = False
-    """Whether a placeholder may have broken a template's output, so that no line is at fault."""
+    missing_values: tuple[tuple[str, InvalidDocument], ...] = ()
+    """For each of `HelmCause.made_up_values`, its key and the failure without that value."""
     evidence: Evidence = _SYNTAX_ERROR
     exceeds_alias_limit: bool = False
     unredacted_message: str = ""
@@ -270,6 +270,20 @@ class InvalidDocument:
     def comparable_message(self) -> str:
         """The message before the values of Secrets were hidden. Compare it, but never show it."""
         return self.unredacted_message or self.message
+
+    def adopt_error(self, other: InvalidDocument) -> InvalidDocument:
+        """Return the failure of the same target, with the place, message and help of another."""
+        assert self.source.rendered is not None
+        assert other.source.rendered is not None
+        rendered = self.source.rendered._replace(source_map=other.source.rendered.source_map)
+        return replace(
+            self,
+            source=other.source._replace(rendered=rendered),
+            file=other.file,
+            span=other.span,
+            message=other.message,
+            help=other.help,
+        )
 
     @property
     def full_help(self) -> str:

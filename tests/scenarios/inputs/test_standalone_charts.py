@@ -741,9 +741,21 @@ def test_key_that_the_configuration_leaves_to_the_pipeline_is_not_newly_missing(
     assert "without token1" in error["message"]
 
 
-def test_edit_of_the_first_line_does_not_block_for_what_a_placeholder_breaks(history):
-    file = "deploy/web/templates/list.yaml"
-    text = "# %s\nargs: [{{ .Values.job.argument }}]\n"
-    history.commit(chart() | {file: text % "Old"})
-    assert history.run("check").exit_code == 1
-    assert not check_change(history, {file: text % "New"})
+ARGUMENTS = "web\n      args: [{{ .Values.job.argument }}]"
+"""A placeholder is invalid in a flow sequence."""
+
+
+@pytest.mark.parametrize(("text", "is_blocked"), [("apiVersion: v1", False), ("}}]", True)])
+def test_old_failure_of_a_placeholder_blocks_only_at_its_own_line(history, text, is_blocked):
+    history.commit(chart(image=ARGUMENTS))
+    edited = (POD % ARGUMENTS).replace(text, f"{text} # Edited")
+    assert bool(check_change(history, {"deploy/web/templates/pod.yaml": edited})) == is_blocked
+
+
+@pytest.mark.parametrize("file", ["deploy/web/values.yaml", "deploy/web/values-prod.yaml"])
+def test_lost_value_is_reported_instead_of_the_yaml_that_its_placeholder_breaks(history, file):
+    values = LIMIT % "1Gi" + "job: {argument: a}\n"
+    history.commit(chart(image=ARGUMENTS.replace("web", TAGGED)) | {file: values})
+    [error] = check_change(history, {file: values.replace("job", "jobs")})
+    assert "does not render without job.argument" in error["message"]
+    assert error["at"]["line"] == 8

@@ -91,17 +91,18 @@ class BaseEvidence:
         self, failure: InvalidDocument, old: TargetStatus | None
     ) -> InvalidDocument:
         """Report a value that a change loses, instead of the YAML that its placeholder breaks."""
-        if not failure.missing_values:
+        if not failure.made_up_values:
             return failure
         route = get_route(failure)
         # The failure of a chart's defaults can stand for that of any environment.
         peers = [old] if old and route.variant else self._list_old_variants(route)
-        if not any(map(self._has_output, peers)):
+        peers = [peer for peer in peers if self._has_output(peer)]
+        if not peers:
             return failure
         known = {key for peer in peers for key in peer.missing_values}
         if target := self._head_targets.get(name_target(failure)):
             known.update(target.pipeline_keys)
-        for key, missing in failure.missing_values:
+        for key, missing in failure.made_up_values:
             if key not in known:
                 return failure.adopt_error(missing)
         return failure

@@ -70,7 +70,7 @@ class ProjectState:
     all_clusters: tuple[EvaluatedCluster, ...]
     base: ProjectState | None = None
     """In a comparison, the state of the older revision."""
-    unmatched_charts: frozenset[str] = frozenset()
+    charts_in_usage_remedy: frozenset[str] = frozenset()
     """The charts whose entries the remedy for usage prints, if another remedy might print any."""
 
     @property
@@ -156,7 +156,7 @@ class ProjectState:
     def unapplied_context(self) -> Notice | None:
         """The notice that --context does not apply to a workload because a namespace is missing."""
         return report_unapplied_context(
-            self.passed_context, self.installations, self.clusters, self.unmatched_charts
+            self.passed_context, self.installations, self.clusters, self.charts_in_usage_remedy
         )
 
     @cached_property

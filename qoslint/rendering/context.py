@@ -260,7 +260,7 @@ class RenderContext(NamedTuple):
             elif target.declaration and self.checkout.read_text(location.file) is None:
                 location = target.declaration  # Flux generates a missing kustomization.
             key_advice, key_line = self._locate_named_key(target, error)
-            if missing_values := tuple(self._iter_made_up_values(target, error, key_line)):
+            if made_up_values := tuple(self._iter_made_up_values(target, error, key_line)):
                 key_advice, key_line = "", None  # They concern the first of those values.
             missing_file = error.missing_file
             if broken := locate_syntax_error(target, error, self.checkout):
@@ -276,7 +276,7 @@ class RenderContext(NamedTuple):
                 wording=error.advice.wording if error.advice else "",
                 remote=remote,
                 depends_on_values=error.cause is not None,
-                missing_values=missing_values,
+                made_up_values=made_up_values,
                 missing_file=missing_file,
                 evidence=evidence,
             )
@@ -284,7 +284,10 @@ class RenderContext(NamedTuple):
     def _iter_made_up_values(
         self, target: RenderTarget, error: RenderError, key_line: FileLine | None
     ) -> Iterator[tuple[str, InvalidDocument]]:
-        """Yield `InvalidDocument.missing_values`. `key_line` leaves the first value empty."""
+        """Yield each key that got a placeholder, with the failure that reports it as missing.
+
+        `key_line` is the line of a values file that has the first key, if there is one.
+        """
         if error.cause is None:
             return
         for index, (key, reader) in enumerate(error.cause.made_up_values):

@@ -278,7 +278,9 @@ class _PreparedChart(NamedTuple):
         assert suspect.cause is not None
 
         def measure_distance(item: RenderError) -> tuple[bool, bool]:
-            return (item.file, item.line) != (suspect.file, suspect.line), item.file != error.file
+            is_other_error = (item.file, item.line) != (suspect.file, suspect.line)
+            is_other_template = item.file != error.file
+            return is_other_error, is_other_template
 
         lines: dict[str, FileLine] = {}
         for item in sorted(self.value_errors, key=measure_distance):

@@ -116,7 +116,10 @@ class RenderInfo(NamedTuple):
     fleet_reason: str = ""
     """A clause that says why the same objects may go to clusters that are not in Git, or ""."""
     sharing_reason: str = ""
-    """The same for the environments of a helmfile, for which nothing is a placeholder."""
+    """A clause that says which environments of a helmfile share the values, or "".
+
+    Unlike `fleet_reason`, it affects only sizing, and no verdict.
+    """
     unsubstituted: str = ""
     """For a Flux Kustomization, its output before `postBuild`."""
 
@@ -260,7 +263,7 @@ class InvalidDocument:
     """If set, the gap has this wording, and `help` as its remedy."""
     depends_on_values: bool = False
     """Whether a chart failed in a way that other Helm values may avoid."""
-    missing_values: tuple[tuple[str, InvalidDocument], ...] = ()
+    made_up_values: tuple[tuple[str, InvalidDocument], ...] = ()
     """For each of `HelmCause.made_up_values`, its key and the failure without that value."""
     evidence: Evidence = _SYNTAX_ERROR
     exceeds_alias_limit: bool = False
@@ -282,7 +285,9 @@ class InvalidDocument:
             file=other.file,
             span=other.span,
             message=other.message,
+            unredacted_message=other.unredacted_message,
             help=other.help,
+            made_up_values=other.made_up_values,
         )
 
     @property

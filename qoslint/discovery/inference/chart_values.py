@@ -259,7 +259,7 @@ def _adopt_failure(default: RenderResult, alternatives: Sequence[RenderResult]) 
     for result in alternatives:
         failure = result.failures[0]
         # Invalid YAML has no line to compare, and the defaults need the most placeholders.
-        is_other = failure.missing_values or _locate(failure) != _locate(own)
+        is_other = failure.made_up_values or _locate(failure) != _locate(own)
         if failure.depends_on_values and is_other:
             others.append(result)
     if not (own.depends_on_values and others) or own.evidence.fault.is_unavoidable:

@@ -51,12 +51,13 @@ _CHARTS_ADVICE = (
 _GUESSED_ENTRIES_ADVICE = (
     "{tools} installs a Helm chart here. To check it, copy the `charts` setting from "
     "{verbose_report} to .qoslint.yaml, and fill it in for each environment. qoslint guessed the "
-    "entries for the chart's other values files, so compare them with what you pass to Helm. "
-    f"Then skip the file with `{_EXCLUSION}`."
+    "entries for the chart's other values files, so compare their files and release names with "
+    f"what you pass to Helm. Then skip the file with `{_EXCLUSION}`."
 )
 _NO_SETTING_ADVICE = (
-    "{tools} installs a Helm chart here. To check it, repeat the namespace and the values of each "
-    f"release under `charts` in .qoslint.yaml. Then skip the file with `{_EXCLUSION}`."
+    "{tools} installs a Helm chart here. To check it, start from the `charts` setting that "
+    "qoslint suggests for the chart, and add the namespace and the values of each release. "
+    f"Then skip the file with `{_EXCLUSION}`."
 )
 _COMMANDS_ADVICE = "Copy the `commands` setting from {verbose_report}, then pass --allow-exec."
 _MAX_WILDCARD_PATHS = 100
@@ -87,7 +88,7 @@ class ToolFile(NamedTuple):
         """Return whether a release of the chart in a directory may get a values file."""
         paths = self.values_files.get(chart, ())
         patterns = [path for path in paths if "*" in path][:_MAX_WILDCARD_PATHS]
-        return file in paths or any(fnmatchcase(file, pattern) for pattern in patterns)
+        return file in paths or _has_matching_pattern(file, patterns)
 
     def add_guessed_entries(self, entries: Iterable[object]) -> ToolFile:
         """Return the file with further `charts` entries, and a remedy that calls them guesses."""
@@ -321,6 +322,12 @@ def _resolve_paths(file: str, text: str) -> tuple[str, ...]:
     return tuple(join_path(directory, name) for name in _list_names(text))
 
 
+def _has_matching_pattern(path: str, patterns: Iterable[str]) -> bool:
+    # A wildcard stands for one name, but `fnmatchcase` also lets it match slashes.
+    same_depth = (pattern for pattern in patterns if pattern.count("/") == path.count("/"))
+    return any(fnmatchcase(path, pattern) for pattern in same_depth)
+
+
 def _iter_named_charts(
     file: str, text: str, targets: Sequence[RenderTarget]
 ) -> Iterator[RenderTarget]:
@@ -332,9 +339,7 @@ def _iter_named_charts(
     patterns = sorted(path for path in paths if "*" in path and "/" in path)[:_MAX_WILDCARD_PATHS]
 
     def is_named(path: str) -> bool:
-        # A wildcard stands for one name, but `fnmatchcase` also lets it match slashes.
-        same_depth = (pattern for pattern in patterns if pattern.count("/") == path.count("/"))
-        return path in paths or any(fnmatchcase(path, pattern) for pattern in same_depth)
+        return path in paths or _has_matching_pattern(path, patterns)
 
     for chart in targets:
         if not isinstance(chart.spec, ChartSpec):

@@ -59,7 +59,7 @@ def add_chart_advice(state: ProjectState) -> ProjectState:
     discovery = state.discovery._replace(
         tools={**state.discovery.tools, **tools}, invalid=invalid, pairings=pairings
     )
-    return replace(state, discovery=discovery, unmatched_charts=frozenset(unmatched))
+    return replace(state, discovery=discovery, charts_in_usage_remedy=frozenset(unmatched))
 
 
 def describe_held_back_edits(state: ProjectState, layerings: Sequence[Layering]) -> str:
@@ -127,7 +127,10 @@ def _find_unclear_files(state: ProjectState) -> Mapping[str, str]:
 
 
 def _advise_on_tools(state: ProjectState, printed: Set[str]) -> dict[str, ToolFile]:
-    """Return the selected files of tools, with all entries that their charts need or with none."""
+    """Return the selected files of tools with their final remedies.
+
+    A file gets no setting if another remedy prints the entries of one of its charts.
+    """
     omitted, kept = {}, {}
     for file, tool in _select_tools(state).items():
         if printed.isdisjoint(tool.values_files):

@@ -76,7 +76,10 @@ def report_unapplied_context(
     installation, obj = unplaced
     namespaces = _list_namespaces(context)
     if installation.chart and installation.chart.directory in printed:
-        remedy = "Set the `namespace` of its environment under `charts` in .qoslint.yaml."
+        remedy = (
+            f"In the `charts` setting for {installation.chart.directory or '.'}/, set `namespace` "
+            f"to the one that {obj.kind} {obj.name} runs in."
+        )
     else:
         setting = InstallationSetting(installation, namespaces[0])
         remedy = f"If it runs in {namespaces[0]}: {installations.describe_settings([setting])}"

@@ -166,8 +166,9 @@ class Installations:
         for chart, own in group_by(layerings, lambda item: item.chart).items():
             if chart in printed:
                 sentences.append(
-                    f"`qoslint check -v` prints the `charts` setting for {chart or '.'}/. In it, "
-                    "list all values files of each environment, in the order that Helm gets them."
+                    "Run this check with -v and without --fix to see the `charts` setting for "
+                    f"{chart or '.'}/. List each environment's values files there, in the order "
+                    "that you pass them to Helm."
                 )
                 continue
             lower_files = {item.upper: item.lower for item in reversed(own)}

@@ -185,6 +185,15 @@ def test_setting_for_another_tool_keeps_the_files_that_it_does_not_name(reposito
 
 
 @pytest.mark.slow
+def test_files_that_an_expression_may_name_get_no_second_entry(repository):
+    terraform = re.sub(r'"deploy.*?"', "var.values", TERRAFORM["main.tf"])
+    repository.write(build_chart() | build_values(["web"]) | {"main.tf": terraform}).commit()
+    [group] = repository.check().coverage.unchecked
+    [entry] = group.setting["charts"]
+    assert entry["environments"]["ENV"]["values"] == ["FILE"]
+
+
+@pytest.mark.slow
 def test_choice_of_a_remedy_does_not_need_the_usage_file(repository):
     repository.write(build_chart() | build_values(["web"]) | NEEDS_LAYER).commit()
     assert load(repository.root, usage=["missing.txt"]).clusters()

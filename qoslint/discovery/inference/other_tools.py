@@ -52,7 +52,8 @@ _GUESSED_ENTRIES_ADVICE = (
     "{tools} installs a Helm chart here. To check it, copy the `charts` setting from "
     "{verbose_report} to .qoslint.yaml, and fill it in for each environment. qoslint guessed the "
     "entries for the chart's other values files, so compare their files and release names with "
-    f"what you pass to Helm. Then skip the file with `{_EXCLUSION}`."
+    "what you pass to Helm. If two entries have the same environment, set `release` in both. "
+    f"Then skip the file with `{_EXCLUSION}`."
 )
 _NO_SETTING_ADVICE = (
     "{tools} installs a Helm chart here. To check it, start from the `charts` setting that "
@@ -82,13 +83,7 @@ class ToolFile(NamedTuple):
     setting: Fields = MappingProxyType({})
     """The configuration that the remedy refers to."""
     values_files: Mapping[str, Sequence[str]] = MappingProxyType({})
-    """The values files of each local chart in `setting`. An expression in a path becomes `*`."""
-
-    def has_values_file(self, chart: str, file: str) -> bool:
-        """Return whether a release of the chart in a directory may get a values file."""
-        paths = self.values_files.get(chart, ())
-        patterns = [path for path in paths if "*" in path][:_MAX_WILDCARD_PATHS]
-        return file in paths or _has_matching_pattern(file, patterns)
+    """The values files of each local chart in `setting`. Their paths need not exist."""
 
     def add_guessed_entries(self, entries: Iterable[object]) -> ToolFile:
         """Return the file with further `charts` entries, and a remedy that calls them guesses."""
@@ -322,12 +317,6 @@ def _resolve_paths(file: str, text: str) -> tuple[str, ...]:
     return tuple(join_path(directory, name) for name in _list_names(text))
 
 
-def _has_matching_pattern(path: str, patterns: Iterable[str]) -> bool:
-    # A wildcard stands for one name, but `fnmatchcase` also lets it match slashes.
-    same_depth = (pattern for pattern in patterns if pattern.count("/") == path.count("/"))
-    return any(fnmatchcase(path, pattern) for pattern in same_depth)
-
-
 def _iter_named_charts(
     file: str, text: str, targets: Sequence[RenderTarget]
 ) -> Iterator[RenderTarget]:
@@ -339,7 +328,9 @@ def _iter_named_charts(
     patterns = sorted(path for path in paths if "*" in path and "/" in path)[:_MAX_WILDCARD_PATHS]
 
     def is_named(path: str) -> bool:
-        return path in paths or _has_matching_pattern(path, patterns)
+        # A wildcard stands for one name, but `fnmatchcase` also lets it match slashes.
+        same_depth = (pattern for pattern in patterns if pattern.count("/") == path.count("/"))
+        return path in paths or any(fnmatchcase(path, pattern) for pattern in same_depth)
 
     for chart in targets:
         if not isinstance(chart.spec, ChartSpec):

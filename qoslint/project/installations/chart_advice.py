@@ -146,11 +146,10 @@ def _advise_on_tools(state: ProjectState, printed: Set[str]) -> dict[str, ToolFi
 def _iter_other_entries(state: ProjectState, tools: Collection[ToolFile]) -> Iterator[Json]:
     """Yield entries for the values files that no tool names, which listing a chart would lose."""
     for chart in sorted({chart for tool in tools for chart in tool.values_files}):
-        others = set()
-        for file in state.discovery.values_files.get(chart, ()):
-            if not any(tool.has_values_file(chart, file.path) for tool in tools):
-                others.add(file.path)
-        if others:
+        named = {file for tool in tools for file in tool.values_files.get(chart, ())}
+        others = {file.path for file in state.discovery.values_files.get(chart, ())} - named
+        # For an expression, the user must fill in the files, which may be these.
+        if others and all(state.read_text(file) is not None for file in named):
             yield from state.installations.build_entries_for_files(chart, others)
 
 

@@ -49,8 +49,7 @@ def is_touched(group: Sequence[Violation], compared: ComparedRevisions) -> bool:
             if _is_blocking(failure, is_error, compared):
                 return True
             if failure.made_up_values:  # Invalid output has no line, but its likely cause has.
-                _, suspect = failure.made_up_values[0]
-                file, span = suspect.file, suspect.span
+                file, span = failure.suspect.file, failure.suspect.span
         if files.has_edited_line(file, span) if is_error else files.is_near_edit(file, span):
             return True
     return False

@@ -30,6 +30,7 @@ from qoslint.renderers.records import ChartSpec, list_values_files
 from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import Document, InvalidDocument, Route
 from qoslint.source.path_roles import find_directory_role
+from qoslint.source.paths import is_under_templates
 
 _index_lines = lru_cache(maxsize=4)(LineIndex)  # One file can have many failures.
 
@@ -102,8 +103,13 @@ class BaseEvidence:
         known = {key for peer in peers for key in peer.missing_values}
         if target := self._head_targets.get(name_target(failure)):
             known.update(target.pipeline_keys)
+        templates = filter(is_under_templates, (failure.file, *failure.inputs))
+        has_same_templates = not any(map(self._files.is_edited, templates))
         for key, missing in failure.made_up_values:
-            if key not in known:
+            # Any other edit of a template may have broken the YAML itself.
+            is_edited = self._files.has_edited_line(missing.file, missing.span)
+            is_likely_cause = has_same_templates or (is_edited and missing.file == failure.file)
+            if key not in known and is_likely_cause:
                 return failure.adopt_error(missing)
         return failure
 

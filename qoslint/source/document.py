@@ -274,6 +274,11 @@ class InvalidDocument:
         """The message before the values of Secrets were hidden. Compare it, but never show it."""
         return self.unredacted_message or self.message
 
+    @property
+    def suspect(self) -> InvalidDocument:
+        """The failure itself, or else that of the value whose placeholder may have caused it."""
+        return self.made_up_values[0][1] if self.made_up_values else self
+
     def adopt_error(self, other: InvalidDocument) -> InvalidDocument:
         """Return the failure of the same target, with the place, message and help of another."""
         assert self.source.rendered is not None

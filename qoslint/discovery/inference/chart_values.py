@@ -258,10 +258,11 @@ def _adopt_failure(default: RenderResult, alternatives: Sequence[RenderResult]) 
     own, others = default.failures[0], []
     for result in alternatives:
         failure = result.failures[0]
-        # Invalid YAML has no line to compare, and the defaults need the most placeholders.
-        is_other = failure.made_up_values or _locate(failure) != _locate(own)
-        if failure.depends_on_values and is_other:
+        if failure.depends_on_values and _locate(failure) != _locate(own):
             others.append(result)
+    if not others:  # With the fewest placeholders, a YAML error is likeliest to be real.
+        doubted = [result for result in alternatives if result.failures[0].made_up_values]
+        others = sorted(doubted, key=lambda result: len(result.failures[0].made_up_values))[:1]
     if not (own.depends_on_values and others) or own.evidence.fault.is_unavoidable:
         return default
     counts = Counter(_locate(result.failures[0]) for result in others)
@@ -285,7 +286,7 @@ def _adopt_failure(default: RenderResult, alternatives: Sequence[RenderResult]) 
 
 
 def _locate(failure: InvalidDocument) -> tuple[str, int, Fault]:
-    return failure.file, failure.span.start.line, failure.evidence.fault
+    return failure.suspect.file, failure.suspect.span.start.line, failure.evidence.fault
 
 
 def _add_help(result: RenderResult, advice: str) -> RenderResult:

@@ -759,3 +759,19 @@ def test_lost_value_is_reported_instead_of_the_yaml_that_its_placeholder_breaks(
     [error] = check_change(history, {file: values.replace("job", "jobs")})
     assert "does not render without job.argument" in error["message"]
     assert error["at"]["line"] == 8
+
+
+def test_old_failure_of_a_placeholder_does_not_hide_the_error_of_another_environment(history):
+    values = {"deploy/web/values-dev.yaml": "a: b", "deploy/web/values-prod.yaml": "stop: true"}
+    history.commit(chart(image=ARGUMENTS) | values)
+    guard = '{{ if .Values.stop }}{{ fail "stopped" }}{{ end }}'
+    [error] = check_change(history, {"deploy/web/templates/guard.yaml": guard})
+    assert "stopped" in error["message"]
+
+
+def test_tag_that_a_new_environment_lacks_is_not_blamed_for_a_broken_template(history):
+    history.commit(chart(image=TAGGED) | {"deploy/web/values-prod.yaml": "image: {tag: a}"})
+    broken = (POD % TAGGED).replace("  resources", "resources")
+    files = {"deploy/web/templates/pod.yaml": broken, "deploy/web/values-dev.yaml": "a: b"}
+    [error] = check_change(history, files)
+    assert "did not find expected" in error["message"]

@@ -9,6 +9,7 @@ from qoslint.project import secret_data
 from qoslint.source.secret_lines import find_secret_lines, mask_lines
 from tests.places import layouts
 from tests.places.layouts import nest
+from tests.project import builders
 
 VALUE = "made-up-value"
 WRONG_UNIT = f"{{apiKey: {VALUE}, resources: {{requests: {{memory: 200m}}}}}}\n"
@@ -168,3 +169,15 @@ def test_workload_beside_a_secret_is_shown_and_fixed(repository, qoslint):
     assert "{memory: 200Mi}" in qoslint("check", "--fix", "--dry-run").stdout
     qoslint("check", "--fix")
     assert file.read_text() == text.replace("200m", "200Mi")
+
+
+@pytest.mark.parametrize(("kind", "suggestions"), [("ConfigMap", 1), ("Secret", 0)])
+def test_rdjson_suggests_no_edit_of_a_masked_line(repository, qoslint, kind, suggestions):
+    """The workload shares its line with the data."""
+    holder = builders.dump_object("v1", kind, "web", "shop", data={"apiKey": encode(VALUE)})
+    items = [json.loads(holder), json.loads(builders.json_deployment("web", "200m"))]
+    text = json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
+    repository.write_file("web.yaml", text)
+    result = qoslint("check", "--select=QOS701", "--format=rdjson")
+    (diagnostic,) = json.loads(result.stdout)["diagnostics"]
+    assert len(diagnostic["suggestions"]) == suggestions

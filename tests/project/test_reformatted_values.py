@@ -120,5 +120,20 @@ def test_deleted_suppression_reaches_the_readers_of_its_file(check_edit, layout)
     assert check_edit(files, COMMENT, "") == (1, checked)
 
 
+def test_release_with_values_from_another_edited_build_is_checked(check_edit):
+    """The edit to the release's own build does not reach b, but the edit to its values does."""
+    # The comment is outside the string, so that the rendered ConfigMap stays the same.
+    values = json.dumps(builders.size("100m"))
+    sizes = config_map("b", "").replace("|", f"'{values}'{COMMENT}")
+    files = {
+        "apps/a.yaml": release("a", builders.format_values(f"1Gi{COMMENT}")),
+        "apps/b.yaml": release("b", values_from="b"),
+        "cluster/sizes.yaml": builders.flux_kustomization("sizes", "sizes"),
+        "sizes/kustomization.yaml": "resources: [b.yaml]\n",
+        "sizes/b.yaml": sizes,
+    }
+    assert check_edit(files, COMMENT, "") == (1, "ab")
+
+
 def test_reindented_release_is_checked_alone(check_edit):
     assert check_edit({"apps/a.yaml": release("a")}, "\n    ", "\n      ") == (0, "a")

@@ -343,7 +343,8 @@ class _InputCollector:
             self.files[path] = reference.role
         if reference.role is InputRole.BASE:
             self._bases.setdefault(directory, []).append(path)
-        elif reference.role is InputRole.PLUGIN_CONFIG:
+        # A kustomization can name one file many times.
+        elif reference.role is InputRole.PLUGIN_CONFIG and self.plugin_files.get(path) != directory:
             self._visit_plugin_path(directory, path, locate(reference.field))
 
     def _visit_include(self, path: str, reference: PathReference, locate: _Locator) -> None:
@@ -417,17 +418,13 @@ class _InputCollector:
             self._add_remote(Omission(message, *locate(chart.field), chart.field, remote), can_omit)
 
     def _omit_secret_generators(self, directory: str, document: Document) -> None:
+        read, find_kind = cache(self._read), cache(_find_secret_plugin)
         for index, entry in enumerate(as_list(get_field(document.data, "generators"))):
             path = join_path(directory, str(entry))
-            text = self._read(path) if path in self.files else str(entry)
-            try:
-                configs = parse_plugin_configs(text or "")
-            except UnverifiedConfigError:
-                continue  # The entry is a directory, or is already reported.
-            if configs and all(map(is_secret_generator, configs)):
+            text = read(path) if path in self.files else str(entry)
+            if kind := find_kind(text or ""):
                 message = (
-                    f"Generator plugin {get_field(configs[0], 'kind')} is not run; "
-                    "it is assumed to create only Secrets."
+                    f"Generator plugin {kind} is not run; it is assumed to create only Secrets."
                 )
                 field = ("generators", index)
                 self.omissions.append(
@@ -464,6 +461,15 @@ def _parse_first_document(path: str, text: str) -> Document | None:
     if isinstance(first, Document) and is_kustomization(first.data):
         return normalize_document(first)
     return None
+
+
+def _find_secret_plugin(text: str) -> str:
+    """Return the first kind in a text whose plugins all generate Secrets, or else ""."""
+    try:
+        configs = parse_plugin_configs(text)
+    except UnverifiedConfigError:
+        return ""  # The entry is a directory, or is already reported.
+    return str(configs[0]["kind"]) if configs and all(map(is_secret_generator, configs)) else ""
 
 
 def _is_outside_root(path: str) -> bool:

@@ -82,9 +82,12 @@ def _iter_secret_files(
 ) -> Iterator[str]:
     """Yield the inputs of `secretGenerator`, and of the same plugin under `generators`."""
     generators = list(as_list(content.get("secretGenerator")))
-    for entry in set(iter_strings(content.get("generators"))):
-        text = entry if is_inline_config(entry) else read(join_path(directory, redact_url(entry)))
-        for document in parse_valid_documents("", text or ""):
+    entries = set(iter_strings(content.get("generators")))
+    inline = set(filter(is_inline_config, entries))
+    files = {join_path(directory, redact_url(entry)) for entry in entries - inline}
+    # Symlinks can still give one file many paths, so equal texts are parsed only once.
+    for text in inline | {read(file) or "" for file in files}:
+        for document in parse_valid_documents("", text):
             if get_str(document.data, "kind") == "SecretGenerator":
                 generators.append(normalize_fields(document.data))
     for reference in iter_path_references({"secretGenerator": generators}):

@@ -1,14 +1,17 @@
 """Build inputs, root kustomizations and the selection of the Kustomize renderer."""
 
+import json
 import shutil
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
+from qoslint.renderers.kustomize import references
 from qoslint.renderers.kustomize.build import build_overlay
 from qoslint.renderers.kustomize.documents import read_checkout_file
 from qoslint.renderers.kustomize.inputs import KustomizationLoader, collect_build_inputs
-from qoslint.renderers.kustomize.references import find_root_kustomizations
+from qoslint.renderers.kustomize.references import find_referenced_files, find_root_kustomizations
 from qoslint.renderers.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
 from qoslint.renderers.records import Overlay
 from tests.renderers.conftest import get_unavailable_reason
@@ -198,3 +201,28 @@ def test_path_is_used_without_embedded_renderer(tmp_path, monkeypatch):
     assert "no embedded kubectl" in get_unavailable_reason(
         find_kustomize_renderer, "embedded", tmp_path / "repository"
     )
+
+
+GENERATOR = "{apiVersion: builtin, kind: SecretGenerator, files: [token]}"
+
+
+def spell_generator(count):
+    return [f"{number}/../secret.yaml" for number in range(count)]
+
+
+def test_generator_file_is_searched_once_for_secrets(monkeypatch):
+    read, parse = Mock(return_value=GENERATOR), Mock(wraps=references.parse_valid_documents)
+    monkeypatch.setattr(references, "parse_valid_documents", parse)
+    content = {"generators": [*spell_generator(50), "link.yaml"]}
+    assert find_referenced_files("app", content, read).secrets == {"app/token"}
+    assert (read.call_count, parse.call_count) == (2, 1)
+
+
+def test_further_spellings_of_a_generator_file_add_no_reads_to_a_build():
+    def count_reads(spellings):
+        kustomization = json.dumps({"generators": spell_generator(spellings)})
+        read = Mock(wraps={"kustomization.yaml": kustomization, "secret.yaml": GENERATOR}.get)
+        assert "token" in collect_build_inputs("", KustomizationLoader(read)).files
+        return read.call_count
+
+    assert count_reads(50) == count_reads(1)

@@ -145,6 +145,10 @@ class _Draft:
 
     def _check(self) -> None:
         self.state = self.try_edits({})
+        # A neighbor that was never rendered is loaded in case it has context. A trial knows better,
+        # but must load that neighbor too, or the edit would seem to remove its objects.
+        loaded = frozenset(part.key for part in self.state.discovery.plan.parts if part.is_loaded)
+        self._run_spec = replace(self._run_spec, needs=replace(self._run_spec.needs, parts=loaded))
         if self._downsize:
             # Lowering needs the source of every amount. Asked at once, they share a trial build.
             locate_queries(_iter_built_amounts(self.state))

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 
 from qoslint.config.loader import Config
+from qoslint.discovery.targets import PartKey
 from qoslint.engine.kinds import CheckKind, Extent, Input
 from qoslint.engine.registry import Rule, filter_runnable, select_rules
 from qoslint.project.selection.types import Selection
@@ -25,6 +26,8 @@ class Needs:
     """The line of every finding. The default text only counts most missing requests."""
     unchanged: bool = False
     """In a comparison, also the results that the change cannot affect."""
+    parts: frozenset[PartKey] = frozenset()
+    """The parts to load in any case, so that the result can be compared with an earlier load."""
 
 
 RANKING_NEEDS = Needs(Extent.CLUSTER, unchanged=True)

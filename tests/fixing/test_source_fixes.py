@@ -50,9 +50,9 @@ spec:
 """
 
 
-def run_fix(repository, files):
+def run_fix(repository, files, path=""):
     """Return the new texts by file, and the reasons for the skipped fixes."""
-    project = find_project([str(repository.write(files).root)])
+    project = find_project([str(repository.write(files).root / path)])
     result = fixing.fix(
         RunSpec(load_config(project, load_builtin_plugins()), Selection(project.paths))
     )
@@ -141,3 +141,27 @@ def test_skips_shared_and_computed_values_but_fixes_the_rest(repository):
         "the value is computed, not written literally",
         "rendering again did not change exactly the reported fields",
     ]
+
+
+NEIGHBORS = {
+    "cart/kustomization.yaml": "{namespace: shop, resources: [pod.yaml]}",
+    "cart/pod.yaml": make_pod("512m", "cart"),
+    "mail/kustomization.yaml": "{namespace: shop, resources: [pod.yaml]}",
+    "mail/pod.yaml": make_pod("1Gi", "mail"),
+}
+
+
+def test_path_is_fixed_beside_a_neighbor_that_was_never_rendered(repository):
+    repository.write(NEIGHBORS).commit()
+    fixed = {"cart/pod.yaml": make_pod("512Mi", "cart")}
+    assert run_fix(repository, {}, "cart") == (fixed, [])
+
+
+@pytest.mark.parametrize("replacement", ["", make_pod("2Gi", "other")], ids=["removed", "changed"])
+def test_fix_of_a_path_that_affects_another_object_is_refused(repository, replacement):
+    condition = '{{ if eq .Values.resources.requests.memory "500m" }}\n'
+    other = condition + make_pod("1Gi", "other") + "{{ else }}\n" + replacement + "{{ end }}"
+    files = NEIGHBORS | SIZED_CHART | {"web/values.yaml": VALUES, "web/templates/b.yaml": other}
+    reason = "rendering again did not change exactly the reported fields"
+    repository.write(files).commit()
+    assert run_fix(repository, {}, "web") == ({}, [reason])

@@ -61,7 +61,8 @@ def _find_needed(run_spec: RunSpec, discovery: Discovery) -> list[Part]:
         # A path selects all that its GitOps objects deploy.
         may_select = not run_spec.has_all_paths and part.summary.has_any_kind(DEPLOYING_KINDS)
         is_declarer = may_select and selector.has_part_under_paths(part)
-        if is_declarer or selector.may_have_objects(part) or demand.is_context(part):
+        is_required = is_declarer or part.key in run_spec.needs.parts
+        if is_required or selector.may_have_objects(part) or demand.is_context(part):
             needed.append(part)
     return needed
 

@@ -10,6 +10,7 @@ from typing import TypeAlias
 from qoslint.analysis.quotas import count_pods
 from qoslint.analysis.side_effects import ClusterSizes
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.names import describe_place, get_shown_name
 from qoslint.core.findings import OBJECT
 from qoslint.core.measurements import UsageResource
 from qoslint.diff.upgrades import count_replicas
@@ -46,6 +47,7 @@ class ProjectSizes(ClusterSizes):
         as_written = (item for item in state.discovery.values if not item.source.rendered)
         values = (*as_written, *state.chart_defaults, *state.discovery.releases)
         self._values_sources = {document.source.id for document in values}
+        self._router = state.selector.router
         self._tree = state.loader.tree
         self._failures = state.discovery.invalid
         self._targets = state.discovery.plan.targets
@@ -118,8 +120,18 @@ class ProjectSizes(ClusterSizes):
 
     def is_shared(self, file: str, target: RenderTarget) -> bool:
         """Return whether another target of the same kind reads a file, even one that failed."""
-        if file in self.unseen.shared_files:
-            return True
+        return file in self.unseen.shared_files or any(self._iter_other_readers(file, target))
+
+    def name_other_users(self, file: str, target: RenderTarget, cluster: str) -> list[str]:
+        """Name the other clusters that an edit of a target's file reaches, or else the targets."""
+        names = set(map(describe_place, self._router.find_names(target.route) - {cluster}))
+        for reader in self._iter_other_readers(file, target):
+            clusters = self._router.find_names(reader.route) - {cluster}
+            shown = list(filter(None, map(get_shown_name, clusters)))
+            names.update(shown or [reader.name])
+        return sorted(names)
+
+    def _iter_other_readers(self, file: str, target: RenderTarget) -> Iterator[TargetStatus]:
         own = {target.id}
         for pair in self.copies.items():
             if target.id in (ids := set(map(get_target_id, pair))):
@@ -130,8 +142,7 @@ class ProjectSizes(ClusterSizes):
                 continue
             # The inputs of an unresolved target are the values of a chart.
             if isinstance(target.spec, type(reader.spec) if reader else ChartSpec):
-                return True
-        return False
+                yield other
 
 
 Readmit: TypeAlias = Callable[[Mapping[str, str]], ProjectSizes]

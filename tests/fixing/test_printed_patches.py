@@ -11,7 +11,13 @@ from qoslint.fixing.resizing import selectors
 from qoslint.renderers.parsing import get_resource_id
 from tests.builders import deployment
 from tests.fixing.builders import PROD, REMOTES, URL, application_set, chart, read_snippet
-from tests.remote.download.builders import application, chart_spec, flux_source, release
+from tests.remote.download.builders import (
+    application,
+    chart_spec,
+    flux_kustomization,
+    flux_source,
+    release,
+)
 from tests.usage.snapshot.builders import PEAK, memory
 
 pytestmark = pytest.mark.slow
@@ -188,3 +194,50 @@ def test_edit_of_a_patch_keeps_the_order_of_init_containers(repository, resize, 
     [built] = Project(repository.build_run_spec()).state.discovery.documents
     containers = get_at_path(built.data, ("spec", "template", "spec", "initContainers"))
     assert [item["name"] for item in containers] == order
+
+
+POST_RENDERERS = "[{kustomize: {images: [{name: app, newTag: '2'}]}}]"
+
+
+def build_shared_release(*spec, **overlays):
+    """Return a cluster for each of the overlays, whose base has a release with fixed resources."""
+    files = REMOTES | chart(memory(2000))
+    files["apps/base/release.yaml"] = release(*chart_spec("*", "GitRepository"), *spec)
+    files["apps/base/kustomization.yaml"] = "resources: [release.yaml]\n"
+    for cluster, overlay in overlays.items():
+        files[f"{overlay}/kustomization.yaml"] = "resources: [../base]\n"
+        files[f"clusters/{cluster}/source.yaml"] = flux_source("GitRepository", URL)
+        files[f"clusters/{cluster}/apps.yaml"] = flux_kustomization("GitRepository", overlay)
+    return files
+
+
+@pytest.mark.parametrize(
+    ("spec", "overlay_of_prod", "place"),
+    [
+        ((), "apps/prod", "apps/dev/kustomization.yaml"),
+        ((f"postRenderers: {POST_RENDERERS}",), "apps/prod", "apps/dev/kustomization.yaml"),
+        ((), "apps/dev", "an overlay that only this cluster uses"),
+    ],
+)
+def test_no_post_renderer_is_printed_for_a_shared_release(resize, spec, overlay_of_prod, place):
+    files = build_shared_release(*spec, dev="apps/dev", prod=overlay_of_prod)
+    changed, output = resize(files, {"shop/a": PEAK}, "--downsize", cluster="dev")
+    assert not changed
+    assert "merge this" not in output
+    assert f"by patching HelmRelease shop/a in {place}." in output
+    assert "apps/base/release.yaml, because that would also change prod." in output
+
+
+def test_no_post_renderer_is_printed_for_a_base_that_production_may_use(resize):
+    files = build_shared_release(dev="apps/dev") | chart("{{ dict | toJson }}")
+    _, output = resize(files, {"shop/a": PEAK}, cluster="dev")
+    assert "merge this" not in output
+    assert "production may use that file too" in output
+
+
+def test_post_renderer_is_printed_for_the_list_that_an_overlay_sets(resize):
+    files = build_shared_release(dev="apps/dev", prod="apps/prod")
+    files["apps/dev/kustomization.yaml"] += "patches: [{path: patch.yaml}]\n"
+    files["apps/dev/patch.yaml"] = release(f"postRenderers: {POST_RENDERERS}")
+    _, output = resize(files, {"shop/a": PEAK}, "--downsize", cluster="dev")
+    assert "464Mi" in read_snippet(output, "in apps/dev/patch.yaml, at the end of the list")

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from qoslint.core.fields import as_mapping, get_field
 from qoslint.core.findings import Location
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
+from qoslint.core.text import join_truncated
 from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.patches import draft_patch, format_patch, nest_values
 from qoslint.fixing.resizing.planning import (
@@ -43,6 +44,8 @@ class Snippet(NamedTuple):
 
     place: str
     lines: tuple[str, ...]
+    caution: str = ""
+    """For a release that gets no lines, a sentence that says what they would change too."""
 
 
 class _PatchList(NamedTuple):
@@ -76,8 +79,10 @@ def build_snippets(
                 texts[query] = proposal.measured.resource.format_amount(amount)
                 if planner.skipped.get(proposal) == NO_EFFECT:  # That value was already tried.
                     locations[query] = replace(locations[query], values_key=())
+        cluster = group[0].measured.evaluated.cluster
         with suppress(UnsafeEditError):  # A name with control characters cannot be printed.
-            drafts.append((group, _draft_snippet(texts, locations, files, planner.bounds.sizes)))
+            draft = _draft_snippet(texts, cluster, locations, files, planner.bounds.sizes)
+            drafts.append((group, draft))
     return _finish_drafts(drafts, planner.bounds.sizes)
 
 
@@ -146,12 +151,41 @@ def _find_post_renderers(target: RenderTarget, project: ProjectSizes) -> Locatio
     return LocationQuery(release, ("spec", "postRenderers")) if has_key else None
 
 
-def _describe_release_place(target: RenderTarget, files: SourceFiles, project: ProjectSizes) -> str:
-    """Name the place for a new post renderer. An overlay's patch may have the existing ones."""
+def _find_release_place(
+    target: RenderTarget, files: SourceFiles, project: ProjectSizes
+) -> tuple[str, str]:
+    """Return the file for a new post renderer, and a phrase that names the place in it.
+
+    An overlay's patch may have the existing post renderers.
+    """
     if query := _find_post_renderers(target, project):
-        file = _describe_file(locate_queries([query])[query].file, files)
-        return f"`spec.postRenderers` of {target.name} in {file}, at the end of the list"
-    return f"`spec` of {target.name} in {_describe_file(target.declared_at.file, files)}"
+        file = locate_queries([query])[query].file
+        name = _describe_file(file, files)
+        return file, f"`spec.postRenderers` of {target.name} in {name}, at the end of the list"
+    file = target.declared_at.file
+    return file, f"`spec` of {target.name} in {_describe_file(file, files)}"
+
+
+def _describe_shared_release(
+    target: RenderTarget, file: str, cluster: str, files: SourceFiles, project: ProjectSizes
+) -> Snippet | None:
+    """Return a snippet without lines if a post renderer in `file` would reach other releases."""
+    release = project.documents.get(target.declared_by) if target.declared_by else None
+    parent = (release and get_document_target(release)) or target
+    if others := project.name_other_users(file, parent, cluster):
+        reason = f"that would also change {join_truncated(others)}"
+    elif file in project.unseen.stage_bases:
+        reason = "production may use that file too"
+    elif file in project.unseen.shared_files:
+        reason = project.unseen.shared_files[file]
+    else:
+        return None
+    overlay = choose_kustomization_file(parent.directory, files.read_text)
+    is_shared = bool(project.name_other_users(overlay, parent, cluster))
+    if is_shared or not _is_own_file(overlay, parent, files, project):
+        overlay = "an overlay that only this cluster uses"
+    caution = f"Do not add the post renderer to {file}, because {reason}."
+    return Snippet(f"{target.name} in {overlay}", (), caution)
 
 
 def _describe_file(file: str, files: SourceFiles) -> str:
@@ -181,6 +215,7 @@ def _describe_flux_place(
 
 def _draft_snippet(
     texts: Mapping[LocationQuery, str],
+    cluster: str,
     locations: Mapping[LocationQuery, Location],
     files: SourceFiles,
     project: ProjectSizes,
@@ -197,7 +232,9 @@ def _draft_snippet(
             values = _list_endangered_defaults(first, locations) | values
             return _draft_values_snippet(values, location.file, target, files, project)
         if target.deployer == "HelmRelease":
-            place = _describe_release_place(target, files, project)
+            file, place = _find_release_place(target, files, project)
+            if shared := _describe_shared_release(target, file, cluster, files, project):
+                return shared
             return NewPatch(document, amounts, target, get_resource_id(first.data).name, place)
 
     place = f"{location.file}:{location.span.start.line}"

@@ -57,8 +57,12 @@ def _describe_snippets(summary: ResizeSummary) -> Iterator[str]:
     for (cluster, snippet), names in containers.items():
         snippets.add((append_place(join_with_and(sorted(names)), cluster), snippet))
     for subject, snippet in sorted(snippets):
-        yield f"To resize {subject}, merge this into {snippet.place}:"
-        yield from (f"  {line}" for line in snippet.lines)
+        if snippet.lines:
+            yield f"To resize {subject}, merge this into {snippet.place}:"
+            yield from (f"  {line}" for line in snippet.lines)
+        else:
+            yield f"To resize {subject}, add a post renderer by patching {snippet.place}."
+            yield snippet.caution
         yield ""
 
 

@@ -293,3 +293,54 @@ def test_files_whose_chart_is_unclear_stay_apart(qoslint, repository, list_pods)
     [setting] = re.findall(r"\ncharts:\n(?: .*\n)+", qoslint("check", "-v").stdout)
     repository.write({CONFIG: setting})
     assert list_pods() == [("default", "api", 100), ("default", "mail", 101)]
+
+
+def read_report(qoslint, *arguments):
+    return " ".join(qoslint("check", *arguments).stdout.split())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"chart/values-prod.yaml": format_values(100)},
+        {CONFIG: "charts: [{path: chart, environments: {prod: {}}}]"},
+    ],
+)
+def test_no_entry_is_printed_if_several_releases_fit_one_render(qoslint, repository, files):
+    repository.write(build_chart() | files | build_snapshot("shop/api", "shop/mail")).commit()
+    output = read_report(qoslint)
+    assert "release:" not in output
+    assert "The pods of shop/api and shop/mail fit the chart in chart/ equally well." in output
+    assert "List each release" in output
+
+
+def build_two_charts():
+    """Return the chart, and one that reads the same keys and whose pods have other names."""
+    other = build_chart("{{ .Release.Name }}-admin")
+    files = {name.replace("chart/", "admin/"): text for name, text in other.items()}
+    return files | build_chart("{{ .Release.Name }}-web")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("file", ["releases/prod/api.yaml", "releases/api.yaml"])
+def test_defaults_get_no_entry_while_an_unpaired_file_may_be_theirs(qoslint, repository, file):
+    files = {file: format_values(100), "qoslint-snapshot.yaml": snapshot({"shop/api-web": PEAK})}
+    repository.write(build_two_charts() | files).commit()
+    output = read_report(qoslint, "-v")
+    assert "charts:" not in output
+    assert f"cannot tell whether the chart in chart/ uses {file}." in output
+
+
+@pytest.mark.slow
+def test_other_chart_keeps_its_entry_and_asks_for_a_comparison(qoslint, repository):
+    usage = dict.fromkeys(["shop/api-web", "shop/mail-web", "shop/ops-admin"], PEAK)
+    files = {
+        "qoslint-snapshot.yaml": snapshot(usage),
+        "ingress/values.yaml": f"controller:\n  {format_values(100)}",
+    }
+    repository.write(build_two_charts() | files).commit()
+    output = read_report(qoslint)
+    [setting] = re.findall(r"`(charts: .*?)`", output)
+    assert [entry["path"] for entry in load_yaml(setting)["charts"]] == ["admin"]
+    assert "no values file, so compare this setting with what you pass to Helm" in output

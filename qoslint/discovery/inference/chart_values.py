@@ -25,13 +25,13 @@ from qoslint.core.fields import Fields
 from qoslint.core.serialization import compute_digest
 from qoslint.core.verdicts import Fault
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
-from qoslint.discovery.inference.values_files import ChartMatcher
+from qoslint.discovery.inference.values_files import OWN_VALUES_FILE, ChartMatcher
 from qoslint.discovery.inference.values_names import (
     ValuesFile,
     find_lower_layer,
     name_variant,
 )
-from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production
+from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production, split_variant
 from qoslint.renderers.options import RenderOptions
 from qoslint.renderers.records import ChartSpec, ValuesLayer
 from qoslint.renderers.target import RenderResult, RenderTarget, UnresolvedTarget
@@ -40,7 +40,6 @@ from qoslint.source.document import InvalidDocument
 from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.recorder import Recorder
 
-_VALUES_FILE = re.compile(r"values[-.](?!schema\.)[^/]+\.ya?ml")
 _TEMPLATE_SYNTAX = re.compile(r"\{[{%]|[$%]\{|<%")
 _IMAGE_TAG_KEY = re.compile(r"(?:(?<![^._])tag|Tag)$")
 _CI_VALUES_FILE = re.compile(r"ci/[^/]+-values\.ya?ml")
@@ -87,13 +86,14 @@ class StandaloneCharts:
         self,
         roots: Sequence[RenderTarget],
         unused_files: Iterable[str],
+        locked_files: Iterable[str],
         render: Callable[[Sequence[RenderTarget]], list[RenderResult]],
     ) -> Iterator[RenderResult]:
         """Render each root target, and each chart again for every variant with values.
 
-        `unused_files` are neither manifests nor inputs of a deployed target. `render` returns one
-        result for each target, in order. A chart that renders with none of its values is tried
-        with its `ci/*-values.yaml`.
+        `unused_files` are neither manifests nor inputs of a deployed target, and git-crypt has
+        encrypted the `locked_files`. `render` returns one result for each target, in order.
+        A chart that renders with none of its values is tried with its `ci/*-values.yaml`.
         """
         charts = [root for root in roots if root.is_standalone_chart]
         self.files = self._find_values_files(charts, unused_files) if charts else {}
@@ -108,8 +108,10 @@ class StandaloneCharts:
         for result in (*variant_results, *fallback_results):
             alternatives[result.target.file].append(result)
         self.left_out = []
+        locked = list(filter(None, map(self.matcher.match_by_path, locked_files)))
         for default in root_results:
-            yield from self._choose_results(default, alternatives[default.target.file])
+            for result in self._choose_results(default, alternatives[default.target.file]):
+                yield _doubt_locked_values(result, locked)
 
     def _choose_results(
         self, default: RenderResult, alternatives: Sequence[RenderResult]
@@ -148,11 +150,7 @@ class StandaloneCharts:
         paths = [file.path for file in self.files[result.target.directory]]
         if not (result.missing_values and find_lower_layer(_get_layers(result)[-1].file, paths)):
             return result
-        missing = {
-            key: replace(item, evidence=item.evidence.add_doubts(_PARTIAL_VALUES))
-            for key, item in result.missing_values.items()
-        }
-        return result._replace(missing_values=missing)
+        return _add_missing_value_doubt(result, _PARTIAL_VALUES)
 
     def iter_paired_values(self) -> Iterator[str]:
         """Yield the values files that the last `render` call rendered a chart with."""
@@ -201,7 +199,7 @@ class StandaloneCharts:
     def _list_files(self, chart: RenderTarget) -> tuple[Sequence[str], Sequence[str]]:
         """Return the values files of a chart's variants, and the files of the chart itself."""
         own_files = self._checkout.list_chart_files(chart.directory)
-        return self._list_own_files(chart, _VALUES_FILE), own_files
+        return self._list_own_files(chart, OWN_VALUES_FILE), own_files
 
     def _list_own_files(self, chart: RenderTarget, pattern: re.Pattern[str]) -> list[str]:
         files = []
@@ -305,6 +303,37 @@ def _doubt_failures(result: RenderResult) -> RenderResult:
         for item in result.failures
     )
     return result._replace(failures=tuple(failures))
+
+
+def _doubt_locked_values(result: RenderResult, locked: Iterable[ValuesFile]) -> RenderResult:
+    """Record that a values file which git-crypt has locked may set the missing values."""
+    target = result.target
+    if not (target.is_standalone_chart and result.missing_values):
+        return result
+    for file in locked:
+        if file.chart == target.directory and not _is_other_stage(file.variant, target.variant):
+            doubt = Doubt(
+                DoubtKind.UNREADABLE_VALUES,
+                f"git-crypt has locked {file.path}, which may set the value",
+                "run `git-crypt unlock`",
+                is_in_complaint=True,
+            )
+            return _add_missing_value_doubt(result, doubt)
+    return result
+
+
+def _add_missing_value_doubt(result: RenderResult, doubt: Doubt) -> RenderResult:
+    missing = {
+        key: replace(item, evidence=item.evidence.add_doubts(doubt))
+        for key, item in result.missing_values.items()
+    }
+    return result._replace(missing_values=missing)
+
+
+def _is_other_stage(variant: str, other: str) -> bool:
+    """Return True for `prod` and `dev`, but False for `prod-secrets` and `prod`, or `secrets`."""
+    first, second = ENVIRONMENT_WORD.search(variant), ENVIRONMENT_WORD.search(other)
+    return bool(first and second and split_variant(first[0]) != split_variant(second[0]))
 
 
 def _is_usable(result: RenderResult) -> bool:

@@ -45,6 +45,8 @@ from qoslint.source.path_roles import SAMPLE_ROLES, find_directory_role, find_ex
 from qoslint.source.paths import find_enclosing, iter_parents
 from qoslint.source.recorder import Recorder
 
+OWN_VALUES_FILE = re.compile(r"values[-.](?!schema\.)[^/]+\.ya?ml")
+"""Matches the files in a chart's directory that hold its values, whatever their content is."""
 _VALUES_DIRECTORY = re.compile(
     r"(?:helm[-_])?(?:values?(?:[-_]files|\.d)?|vars|overrides|envs?|env\.d|environments?|stages)"
 )
@@ -94,6 +96,33 @@ class ChartMatcher:
         key = "shared values", chart, path, self._charts_key
         is_read = self._recorder.get_row(key, partial(self._has_values_of, chart, path))
         return ValuesFile(path, "", chart, scope=scope) if is_read else None
+
+    def match_by_path(self, path: str) -> ValuesFile | None:
+        """Pair a file whose keys cannot be read, if its path alone leaves no doubt of its chart."""
+        home, charts = self._find_home(path), self._list_likely_charts(path)
+        relative = path.removeprefix(f"{home}/")
+        if len(charts) != 1:
+            return None
+        [chart] = charts
+        variant, is_conventional = _find_variant(relative, posixpath.basename(chart))
+        if chart == home and OWN_VALUES_FILE.fullmatch(relative):
+            return ValuesFile(path, variant, chart)
+        # `monitoring/values-prod.yaml` may be for a remote chart.
+        is_named = bool(self._find_named_charts(charts, relative))
+        steps = filter(None, map(name_variant, relative.split("/")))
+        is_own = is_named or all(map(_is_layout_name, steps))
+        if is_own and is_conventional and _is_values_path(relative):
+            return ValuesFile(path, variant, chart)
+        return None
+
+    def may_be_values_of(self, chart: str, path: str) -> bool:
+        """Return whether a chart is near an unpaired file, and reads a key with its settings."""
+        return chart in self._list_likely_charts(path) and self._reads_settings(chart, path)
+
+    def _list_likely_charts(self, path: str) -> Sequence[str]:
+        nearest = self.list_candidates(path)
+        relative = path.removeprefix(f"{self._find_home(path)}/")
+        return self._find_named_charts(nearest, relative) or nearest
 
     def _has_values_of(self, chart: str, path: str) -> bool:
         keys = self._read_keys(path)
@@ -235,6 +264,11 @@ def _is_values_path(path: str) -> bool:
 def _has_values_word(path: str) -> bool:
     *directories, name = path.split("/")
     return bool(VALUES_WORD.search(name)) or any(map(_VALUES_DIRECTORY.fullmatch, directories))
+
+
+def _is_layout_name(name: str) -> bool:
+    """Return whether a file or directory is named after values or an environment."""
+    return bool(_VALUES_DIRECTORY.fullmatch(name) or ENVIRONMENT_WORD.match(name))
 
 
 def _find_variant(path: str, chart: str) -> tuple[str, bool]:

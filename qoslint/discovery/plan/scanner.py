@@ -305,6 +305,10 @@ class Scanner:
         """Return the statuses with the values that a skipped target lacks."""
         return self._work_list.complete_statuses(statuses) if self._work_list else []
 
+    def may_be_values_of(self, chart: str, file: str) -> bool:
+        """Return whether an unpaired values file may be for the chart in a directory."""
+        return self._work_list is not None and self._work_list.may_be_values_of(chart, file)
+
     def render_trial(self, target: RenderTarget) -> RenderResult:
         """Render a changed or skipped target, without adding its output to the plan."""
         return self._work_list.render_trial(target) if self._work_list else RenderResult(target)

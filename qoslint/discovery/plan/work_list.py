@@ -105,7 +105,7 @@ from qoslint.source.paths import PathSet
 from qoslint.source.recorder import RecordingTree
 from qoslint.source.remote import RemoteSource
 from qoslint.source.stream import CRD_KIND
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, WorkTree
+from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason, WorkTree
 
 _MAX_ROUNDS = 10
 """The maximum nesting of Applications that deploy Applications."""
@@ -518,6 +518,10 @@ class WorkList:
                 listed.setdefault(posixpath.dirname(file), set()).add(chart)
         return self._standalone.matcher.find_enclosing_charts(files, listed)
 
+    def may_be_values_of(self, chart: str, file: str) -> bool:
+        """Return whether an unpaired values file may be for the chart in a directory."""
+        return self._standalone.matcher.may_be_values_of(chart, file)
+
     def list_template_data(self, chart: str) -> Sequence[str]:
         """Return the files that the templates of the chart in a directory may read."""
 
@@ -678,11 +682,11 @@ class WorkList:
         self._standalone.add_unresolved(unresolved)
         used_files = covered_files.union(_iter_values_files(resolutions))
         unused_values = list(_iter_possible_values(self._plain, used_files))
-        results = [*self._standalone.render(standalone, unused_values, self._render_roots)]
+        locked = list(_iter_locked_files(self._plain, used_files))
+        results = [*self._standalone.render(standalone, unused_values, locked, self._render_roots)]
         if hidden := self._find_hidden_charts([*deployed, *results], covered_files):
-            return [
-                *self._standalone.render(standalone + hidden, unused_values, self._render_roots)
-            ]
+            standalone += hidden
+            return [*self._standalone.render(standalone, unused_values, locked, self._render_roots)]
         return results
 
     def _find_hidden_charts(
@@ -801,6 +805,12 @@ def _iter_possible_values(plain: PlainFiles, used: Container[str]) -> Iterator[s
     """Yield the unused files that hold no objects, and so may hold the values of a chart."""
     for path, file in plain.by_path.items():
         if file.contents.reason in (UnreadReason.NO_KIND, UnreadReason.VALUES) and path not in used:
+            yield path
+
+
+def _iter_locked_files(plain: PlainFiles, used: Container[str]) -> Iterator[str]:
+    for path, file in plain.by_path.items():
+        if file.contents.reason is SkipReason.GIT_CRYPT and path not in used:
             yield path
 
 

@@ -52,8 +52,9 @@ def add_chart_advice(state: ProjectState) -> ProjectState:
 
     build_setting = cache(state.installations.build_pairing_setting)
     unclear = _find_unclear_files(state)
+    omitted = printed | _find_contested_charts(state, unclear, unmatched)
     pairings = {
-        file: build_setting(chart) for file, chart in unclear.items() if chart not in printed
+        file: build_setting(chart) for file, chart in unclear.items() if chart not in omitted
     }
 
     discovery = state.discovery._replace(
@@ -124,6 +125,17 @@ def _find_unclear_files(state: ProjectState) -> Mapping[str, str]:
         for file in chain.from_iterable(state.discovery.values_files.values())
         if not file.is_certain and state.selector.has_path(file.path)
     }
+
+
+def _find_contested_charts(
+    state: ProjectState, unclear: Mapping[str, str], measured: Set[str]
+) -> set[str]:
+    """Return the charts whose entries would take files that a `measured` chart may use."""
+    contested = set()
+    for file, chart in unclear.items():
+        if any(state.loader.scanner.may_be_values_of(other, file) for other in measured):
+            contested.add(chart)
+    return contested
 
 
 def _advise_on_tools(state: ProjectState, printed: Set[str]) -> dict[str, ToolFile]:

@@ -233,6 +233,11 @@ def describe_guesses(releases: Sequence[GuessedRelease]) -> Iterator[str]:
             "qoslint guessed the values files from their names, so compare them with the files "
             "that you pass to Helm."
         )
+    elif releases:
+        yield (
+            "qoslint guessed that you use no values file, so compare this setting with what you "
+            "pass to Helm."
+        )
     if has_siblings:
         yield (
             "If two releases of an environment run in different clusters, give each its own "

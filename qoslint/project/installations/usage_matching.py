@@ -8,6 +8,7 @@ how the release name shapes the names of its workloads, it is rendered again wit
     the setting                     release: books, namespace: finance
 
 The setting is only printed. Matching by name alone could size production from the usage of staging.
+Pasted settings are trusted, so a chart gets none if the evidence contradicts the guess.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ import posixpath
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from itertools import chain
 from typing import NamedTuple
 
@@ -44,6 +46,11 @@ from qoslint.usage.readers.loader import LoadedUsage, UnmatchedUsage, load_usage
 _SENTINEL = "qslrelease"
 _MAX_RELEASE_LENGTH = 53
 _MAX_NAME_LENGTH = 253
+_MAX_NAMED_RELEASES = 10
+_LIST_RELEASES = (
+    "List each release under `charts` in .qoslint.yaml, with the `values`, `release`, `namespace` "
+    "and `set` that you pass to Helm."
+)
 
 
 class _NamePattern(NamedTuple):
@@ -86,6 +93,18 @@ class _Match(NamedTuple):
     """The other releases or namespaces that match as well."""
     unassigned_release: str = ""
     """The measured release, if other values of the chart fit it as well. The setting lacks it."""
+
+    @property
+    def label(self) -> str:
+        """The measured namespace and release, as far as the render lacks them: `shop/api`."""
+        release = self.setting.release if self.setting.has_new_release else self.unassigned_release
+        return "/".join(filter(None, (self.setting.namespace, release)))
+
+    @property
+    def chart_directory(self) -> str | None:
+        """The directory of the chart, or None for manifests."""
+        chart = self.setting.installation.chart
+        return chart.directory if chart else None
 
     @property
     def has_environment_name(self) -> bool:
@@ -138,11 +157,11 @@ def load_project_usage(state: ProjectState, clusters: Sequence[EvaluatedCluster]
     """
     usage = load_usage(state.config.usage, clusters, state.config.snapshots)
     found = [(item, _find_matches(item, usage, state)) for item in usage.unmatched]
-    settings = [match.setting for _, matches in found for match in _select_certain(matches)]
+    certain = [match for _, matches in found for match in _select_certain(matches)]
     remarks = []
     for unmatched, matches in found:
         if matches:
-            remedy = _describe_remedy(unmatched, matches, settings, state)
+            remedy = _describe_remedy(unmatched, matches, certain, state)
             remarks.append(_report_unmatched(unmatched, matches[0], remedy, usage))
     for (file, _), rivals in usage.ambiguous.items():
         remarks.append(_report_rivals(file, rivals, state))
@@ -150,7 +169,7 @@ def load_project_usage(state: ProjectState, clusters: Sequence[EvaluatedCluster]
 
 
 def list_unmatched_installations(state: ProjectState) -> list[Installation]:
-    """Return the installations for which `load_project_usage` prints a setting."""
+    """Return the installations for which `load_project_usage` prints or withholds a setting."""
     usage = load_usage(state.config.usage, state.all_clusters, state.config.snapshots)
     matches = (_select_certain(_find_matches(item, usage, state)) for item in usage.unmatched)
     return [match.setting.installation for match in chain.from_iterable(matches)]
@@ -277,13 +296,12 @@ def _choose_best(matches: Sequence[_Match]) -> _Match:
     best = max(
         matches, key=lambda item: (len(item.usages), not item.unassigned_release, item.score)
     )
-    rivals = []
+    rivals, seen = [], [best.usages]
     for other in matches:
         # Two release names can give the same pods.
-        if other.score == best.score and other.usages != best.usages:
-            release = other.setting.release if other.setting.has_new_release else ""
-            names = other.setting.namespace, release or other.unassigned_release
-            rivals.append("/".join(filter(None, names)))
+        if other.score == best.score and other.usages not in seen:
+            seen.append(other.usages)
+            rivals.append(other.label)
     return best._replace(rivals=rivals)
 
 
@@ -295,16 +313,60 @@ def _select_certain(matches: Sequence[_Match]) -> Sequence[_Match]:
 def _describe_remedy(
     unmatched: UnmatchedUsage,
     matches: Sequence[_Match],
-    all_settings: Sequence[InstallationSetting],
+    all_matches: Sequence[_Match],
     state: ProjectState,
 ) -> str:
-    """Say how to make a file match. `all_settings` has those that any usage file needs."""
+    """Say how to make a file match. `all_matches` has the certain matches of every usage file."""
     if not _select_certain(matches):
         clusters = sorted({match.setting.installation.cluster for match in matches})
         return (
             f"To get the setting that matches them, name their cluster with `--usage NAME="
             f"{unmatched.file}`. For NAME, choose from {format_choices(clusters)}."
         )
+    withheld = {}
+    for match in all_matches:
+        if reason := _describe_contradiction(match, state):
+            withheld[match.chart_directory] = reason
+    sentences = []
+    if kept := [match for match in matches if match.chart_directory not in withheld]:
+        others = [match.setting for match in all_matches if match.chart_directory not in withheld]
+        sentences.append(_describe_settings(kept, others, state))
+    charts = dict.fromkeys(match.chart_directory for match in matches)
+    if reasons := [withheld[chart] for chart in charts if chart in withheld]:
+        sentences += (*reasons, _LIST_RELEASES)
+    return " ".join(sentences)
+
+
+def _describe_contradiction(match: _Match, state: ProjectState) -> str:
+    """Return sentences with the evidence against the setting of a chart, or "" without any."""
+    chart = match.setting.installation.chart
+    if chart is None:
+        return ""
+    name, sentences = f"the chart in {chart.directory or '.'}/", []
+    if match.rivals:
+        releases = join_truncated([match.label, *match.rivals], limit=_MAX_NAMED_RELEASES)
+        sentences.append(f"The pods of {releases} fit {name} equally well.")
+    assert isinstance(chart.spec, ChartSpec)
+    has_only_defaults = chart.is_standalone_chart and not chart.spec.layers
+    if has_only_defaults and (files := _list_unpaired_files(chart.directory, state)):
+        sentences.append(f"qoslint cannot tell whether {name} uses {join_truncated(files)}.")
+    return " ".join(sentences)
+
+
+def _list_unpaired_files(chart: str, state: ProjectState) -> list[str]:
+    """Return the unchecked values files that may be for the chart in a directory."""
+    likeliest = dict(state.discovery.possible_values)
+    for file in chain.from_iterable(state.discovery.values_files.values()):
+        if not file.is_certain:
+            likeliest[file.path] = file.chart
+    may_fit = partial(state.loader.scanner.may_be_values_of, chart)
+    return sorted(path for path in likeliest if likeliest[path] == chart or may_fit(path))
+
+
+def _describe_settings(
+    matches: Sequence[_Match], all_settings: Sequence[InstallationSetting], state: ProjectState
+) -> str:
+    """Return the configuration for some matches. `all_settings` has that of every usage file."""
     settings = [match.setting for match in matches]
     if any(item.needs_entry for item in settings):  # An entry has all environments of its chart.
         settings = [item for item in settings if not item.needs_entry]

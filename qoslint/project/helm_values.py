@@ -10,7 +10,7 @@ from qoslint.core.fields import get_str
 from qoslint.core.findings import FieldRef, Location
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.project.state import ProjectState
-from qoslint.renderers.helm.sourcemap.value_keys import parse_parameter_path
+from qoslint.renderers.helm.values import parse_parameter_path
 from qoslint.rendering.field_sources import FieldSources, get_document_target
 from qoslint.reports.common.documents import HelmValueJson
 from qoslint.source.document import Document, LocationQuery, parse_if_text

@@ -26,6 +26,7 @@ from qoslint.source.kubelet_files import has_kubelet_settings
 from qoslint.source.loader import AliasBudget
 from qoslint.source.worktree import SkipReason
 
+NO_SECRET_DEFAULT_HELP = 'A secret must get no default, not even "", because Helm would deploy it.'
 INVALID_OUTPUT_HELP = (
     "Fix the template or its values; `helm template --debug` prints the invalid output."
 )

@@ -86,6 +86,8 @@ class ChartSpec(NamedTuple):
     """Whether a `${...}` in its values stands for something that is secret or not in Git."""
     is_standalone: bool = False
     """Whether a script may set further values, as when nothing states how it is installed."""
+    pipeline_keys: tuple[str, ...] = ()
+    """The values that a pipeline passes, according to the configuration, as `--set` names them."""
     has_lookup: bool = True
     """Whether a cluster answers `lookup` when the chart is deployed."""
     refuses_repeated_keys: bool = False

@@ -136,8 +136,6 @@ class TargetDeclaration:
     destination: str = ""
     declared_by: DocumentKey | None = None
     """The GitOps object that deploys the target."""
-    pipeline_keys: tuple[str, ...] = ()
-    """The Helm values that a pipeline passes, according to the configuration."""
     is_configured: bool = False
     """Whether it is a chart environment or command that the user defined."""
     doubts: Doubts = ()
@@ -179,6 +177,11 @@ class RenderTarget(TargetDeclaration):
     def is_standalone_chart(self) -> bool:
         """Whether it is a chart that neither the configuration nor another object installs."""
         return isinstance(self.spec, ChartSpec) and not (self.deployer or self.is_configured)
+
+    @property
+    def pipeline_keys(self) -> tuple[str, ...]:
+        """As `ChartSpec.pipeline_keys`; empty for any other target."""
+        return self.spec.pipeline_keys if isinstance(self.spec, ChartSpec) else ()
 
     @property
     def declared_at(self) -> FileLine:

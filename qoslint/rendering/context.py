@@ -28,9 +28,15 @@ from qoslint.renderers.errors import (
     RendererUnavailableError,
 )
 from qoslint.renderers.helm.error_keys import find_named_key
-from qoslint.renderers.helm.sourcemap.value_keys import locate_key_in_layers, parse_parameter_path
-from qoslint.renderers.helm.values import merge_layers
-from qoslint.renderers.parsing import INVALID_OUTPUT_HELP, SYNTAX_HELP, KindFilter
+from qoslint.renderers.helm.sourcemap.value_keys import locate_key_in_layers
+from qoslint.renderers.helm.values import merge_layers, parse_parameter_path
+from qoslint.renderers.options import format_pipeline_value
+from qoslint.renderers.parsing import (
+    INVALID_OUTPUT_HELP,
+    NO_SECRET_DEFAULT_HELP,
+    SYNTAX_HELP,
+    KindFilter,
+)
 from qoslint.renderers.records import ChartSpec, Overlay
 from qoslint.renderers.secrets import list_placeholder_names
 from qoslint.renderers.target import (
@@ -46,6 +52,7 @@ from qoslint.rendering.renderers import Renderers
 from qoslint.rendering.source_maps import follow_layer
 from qoslint.rendering.syntax_errors import locate_string_line, locate_syntax_error
 from qoslint.rendering.unavailable_inputs import blame_unavailable_input
+from qoslint.source.annotated_yaml import format_flow_value
 from qoslint.source.availability import UnavailablePath, explain_unavailable
 from qoslint.source.document import (
     InvalidDocument,
@@ -157,7 +164,7 @@ class RenderContext(NamedTuple):
         [invalid] = self._iter_failures(target, [error])
         message = f"{OBJECT} does not render without {value.key}, which no values file sets"
         if isinstance(target.spec, ChartSpec) and target.spec.is_standalone and not value.doubts:
-            invalid = replace(invalid, help=_suggest_default(target.spec, value.key))
+            invalid = replace(invalid, help=_advise_on_missing_value(target, value.key))
         elif not (value.line or invalid.help):
             advice = f"Set `{value.key}`. If you have set it, check its spelling and indentation."
             invalid = replace(invalid, help=advice)
@@ -422,25 +429,32 @@ def _add_pipeline_advice(advice: str, target: RenderTarget, error: RenderError) 
     if keys := [key for key, _ in cause.made_up_values]:
         return (
             f"{advice} If the chart renders in your pipeline, the cause is a value that qoslint "
-            f"made up: give {join_truncated(keys)} a valid default in values.yaml."
+            f"made up: give {join_truncated(keys)} a valid default in values.yaml. "
+            f"{NO_SECRET_DEFAULT_HELP}"
         )
     return advice
 
 
-def _suggest_default(chart: ChartSpec, key: str) -> str:
+def _advise_on_missing_value(target: RenderTarget, key: str) -> str:
     """Return the remedy for a value that a chart newly lacks, and that a pipeline may pass."""
+    chart = target.spec
+    assert isinstance(chart, ChartSpec)
     path, file = parse_parameter_path(key), posixpath.join(chart.directory, "values.yaml")
     for layer in chart.layers:
         if _hides_default(merge_layers([layer]), path):
             file = layer.file
-    if is_mounted(file):
-        return f"Set `{key}`, or check its spelling and indentation. {_SET_HELP}"
-    return (
-        f"Set `{key}`, or check its spelling and indentation. "
-        f"If your pipeline passes it with --set, give it a default in {file}. "
-        'Use "" if the chart works with an empty value, and a valid example if it does not, '
-        "as with `required` or an image tag."
-    )
+    entry = format_flow_value({key: format_pipeline_value(key)})
+    sentences = [
+        f"Set `{key}`, or check its spelling and indentation.",
+        f"If your pipeline passes it with --set, merge `set: {entry}` into each of the chart's "
+        "environments, under `charts` in .qoslint.yaml.",
+    ]
+    if not target.is_configured:
+        sentences.append("List all of them there: `qoslint init` prints those with values files.")
+    if not is_mounted(file):
+        sentences.append(f"Or give it a default in {file} that the chart accepts.")
+        sentences.append(NO_SECRET_DEFAULT_HELP)
+    return " ".join(sentences)
 
 
 def _hides_default(values: object, key: FieldPath) -> bool:

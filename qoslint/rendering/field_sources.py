@@ -26,8 +26,7 @@ from qoslint.core.fields import as_list, as_mapping, get_field, get_str
 from qoslint.core.findings import Location
 from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, get_at_path, get_line_span
-from qoslint.renderers.helm.sourcemap.value_keys import parse_parameter_path
-from qoslint.renderers.helm.values import split_layers
+from qoslint.renderers.helm.values import parse_parameter_path, split_layers
 from qoslint.renderers.kustomize.chart_releases import iter_chart_releases
 from qoslint.renderers.kustomize.sourcemap.leaves import iter_leaf_values
 from qoslint.renderers.parsing import get_kind, get_resource_id

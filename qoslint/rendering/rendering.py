@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import zip_longest
 from typing import NamedTuple
 
 from qoslint.core.findings import Notice, NoticeKind, Remark
@@ -14,6 +15,9 @@ from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_tex
 from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.gitops.repository import LocalRepository
 from qoslint.renderers.errors import HelmCause, RenderError, RendererUnavailableError
+from qoslint.renderers.helm.charts import load_chart
+from qoslint.renderers.helm.missing_values import build_pipeline_placeholders
+from qoslint.renderers.helm.preparation import prepare_chart
 from qoslint.renderers.helm.rendering import (
     MissingApiError,
     MissingValueError,
@@ -26,7 +30,7 @@ from qoslint.renderers.kustomize.inputs import BuildInputs, Omission
 from qoslint.renderers.kustomize.kustomization import InputRole
 from qoslint.renderers.kustomize.missing_files import MissingGeneratorFiles, find_stubbable_files
 from qoslint.renderers.kustomize.renderers import KustomizeRenderer
-from qoslint.renderers.parsing import has_any_kind
+from qoslint.renderers.parsing import ParsedFile, has_any_kind
 from qoslint.renderers.records import BuiltOverlay, ChartSpec, Overlay, RenderedChart
 from qoslint.renderers.target import (
     DirectorySpec,
@@ -302,6 +306,32 @@ class _PreparedChart(NamedTuple):
         )
 
 
+class _ChartOutcome(NamedTuple):
+    """The result of a chart, and the last job, which has all its placeholders."""
+
+    job: _PreparedChart
+    result: RenderResult
+
+    def add_pipeline_keys(self, keys: Iterable[str], checkout: Checkout) -> _PreparedChart | None:
+        """Return the job with placeholders for the keys, or None if they can change nothing."""
+        chart, errors = self.job.chart, self.result.errors
+        cause = errors[0].cause if errors else HelmCause("")
+        if cause is None:  # The failure does not depend on the values.
+            return None
+        try:
+            release = prepare_chart(load_chart(checkout.directory, chart.directory), chart)
+        except RenderError:  # The job has failed for this reason too.
+            return None
+        placeholders = build_pipeline_placeholders(release, keys)
+        if not placeholders:
+            return None
+        chart = chart._replace(
+            parameters=(*chart.parameters, *placeholders),
+            skip_schema=chart.skip_schema or not cause.is_schema_error,
+        )
+        return self.job._replace(chart=chart)
+
+
 def render_chart_targets(
     targets: Sequence[RenderTarget], context: RenderContext
 ) -> Iterator[RenderResult]:
@@ -325,6 +355,15 @@ def render_chart_targets(
             prepared.append(_PreparedChart(target, chart, inputs, notices))
         except CopyLimitError as error:
             yield context.fail_at_declaration(target, error)
+    outcomes = _render_with_retries(prepared, context)
+    yield from _add_pipeline_values(outcomes, context)
+
+
+def _render_with_retries(
+    prepared: list[_PreparedChart], context: RenderContext
+) -> Iterator[_ChartOutcome]:
+    """Render each chart again until it lacks no further value or API."""
+    renderer = context.renderers.helm
     source_map = ChartSourceMap(context.checkout, renderer, {})
     while prepared:
         jobs, prepared = prepared, []
@@ -334,14 +373,47 @@ def render_chart_targets(
                 prepared.append(job.assume_apis(output))
             elif isinstance(output, MissingValueError):
                 if exceeded := job.find_exceeded_limit(output):
-                    yield context.fail(job.target, exceeded)
+                    yield _ChartOutcome(job, context.fail(job.target, exceeded))
                 else:
                     prepared.append(job.add_placeholders(output))
             elif isinstance(output, RenderError):
                 cause = job.explain_failure(output)
-                yield context.fail(job.target, cause, *cause.siblings)
+                yield _ChartOutcome(job, context.fail(job.target, cause, *cause.siblings))
             else:
-                yield _parse_chart_output(job, output, source_map, context)
+                yield _ChartOutcome(job, _parse_chart_output(job, output, source_map, context))
+
+
+def _add_pipeline_values(
+    outcomes: Iterable[_ChartOutcome], context: RenderContext
+) -> Iterator[RenderResult]:
+    """Yield each result, with placeholders for the values of a pipeline if the chart accepts them.
+
+    A pod under `{{ if .Values.image.tag }}` needs the placeholder, but a template that expects a
+    mapping fails with it. So the keys are tried together, and then one at a time.
+
+    The render without them comes first. Only that can be validated with the chart's schema, and
+    shows which values beside them are missing, such as `image.repository`.
+    """
+    latest: dict[str, _ChartOutcome] = {}
+    attempts: list[list[tuple[str, ...]]] = []
+    for outcome in outcomes:
+        target, keys = outcome.job.target, outcome.job.chart.pipeline_keys
+        if keys:
+            latest[target.id] = outcome
+            single_keys = [(key,) for key in keys] if len(keys) > 1 else []
+            attempts.append([keys, *single_keys])
+        else:
+            yield outcome.result
+
+    for batch in zip_longest(*attempts, fillvalue=()):
+        jobs = []
+        for outcome, keys in zip(latest.values(), batch, strict=True):
+            if job := outcome.add_pipeline_keys(keys, context.checkout):
+                jobs.append(job)
+        for trial in _render_with_retries(jobs, context):
+            if not (trial.result.errors or any(map(_is_unusable, trial.result.parsed_files))):
+                latest[trial.job.target.id] = trial
+    yield from (outcome.result for outcome in latest.values())
 
 
 def _copy_chart_inputs(chart: ChartSpec, context: RenderContext) -> tuple[str, ...]:
@@ -393,7 +465,7 @@ def _find_unusable_output(
     """Return an error if placeholders may break the YAML, or invent an Application's cluster."""
     files = {template.name: template.file for template in rendered.templates}
     for parsed, source in zip(result.parsed_files, result.sources, strict=True):
-        if not (parsed.invalid or has_any_kind(parsed, DEPLOYING_KINDS)):
+        if not _is_unusable(parsed):
             continue
         culprit = prepared.find_culprit(source.text) or prepared.value_errors[-1]
         if not parsed.invalid:
@@ -403,6 +475,10 @@ def _find_unusable_output(
         error = RenderError(message, files.get(source.name, ""))
         return prepared.doubt_invalid_output(error, culprit)
     return None
+
+
+def _is_unusable(parsed: ParsedFile) -> bool:
+    return bool(parsed.invalid) or has_any_kind(parsed, DEPLOYING_KINDS)
 
 
 def render_directory_targets(

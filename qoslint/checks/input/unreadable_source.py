@@ -13,6 +13,7 @@ from qoslint.renderers.errors import EMPTY_KUSTOMIZATION
 from qoslint.renderers.parsing import (
     INVALID_OUTPUT_HELP,
     MISSING_VERSION_HELP,
+    NO_SECRET_DEFAULT_HELP,
     SYNTAX_HELP,
 )
 from qoslint.source.document import InvalidDocument
@@ -26,7 +27,8 @@ _OVERLAY_HELP = (
 )
 _VALUES_HELP = (
     "Fix the template or its values. If your pipeline passes a value with --set, give it a valid "
-    "default in values.yaml. If it passes a values file, list that under `charts` in .qoslint.yaml."
+    f"default in values.yaml. {NO_SECRET_DEFAULT_HELP} If your pipeline passes a secret or a "
+    "values file, list the chart under `charts` in .qoslint.yaml, with `set` or `values`."
 )
 _HEADING = "qoslint cannot parse or render these files."
 

@@ -74,6 +74,8 @@ from qoslint.k8s.api.workloads import (
     get_pod_template,
 )
 
+_CUT_PLACEHOLDER = re.compile(r'Invalid value: "[\w.-]*\$\{[\w.-]*"')
+"""Matches a name or label with what `trunc 7` leaves of `${image.tag}`."""
 # Most workloads are the same at both revisions of a comparison, and often in several clusters.
 _TOO_LONG = re.compile(r'"(?P<value>[\w.-]+)": must be no more than (?P<limit>\d+)')
 _MAX_CACHED_WORKLOADS = 10_000
@@ -189,6 +191,9 @@ def _is_filled_in_later(rejection: AdmissionRejection, workload: Workload) -> bo
         return True
     if has_placeholder(workload.object.name) and workload.object.name in rejection.message:
         return True  # A Job's name is copied to its labels.
+    rendered = workload.object.document.source.rendered
+    if rendered and rendered.has_pipeline_keys and _CUT_PLACEHOLDER.search(rejection.message):
+        return True
     if _fits_with_shorter_release(rejection, workload):
         return True
     value = get_at_path(workload.object.data, rejection.path)

@@ -139,6 +139,7 @@ def _build_environment_target(
         layers=tuple(layers),
         parameters=known,
         is_standalone=environment.is_partial or known != parameters,
+        pipeline_keys=tuple(item.name for item in parameters if item not in known),
     )
     return RenderTarget(
         name,
@@ -147,7 +148,6 @@ def _build_environment_target(
         namespace=environment.namespace,
         variant=environment.name,
         assumed_release="" if environment.release else chart.release,
-        pipeline_keys=tuple(item.name for item in parameters if item not in known),
         is_configured=True,
     )
 

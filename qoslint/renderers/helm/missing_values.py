@@ -25,7 +25,7 @@ from qoslint.renderers.helm.preparation import PreparedChart
 from qoslint.renderers.helm.templates.conditions import find_deciding_keys
 from qoslint.renderers.helm.templates.data_flow import trace_steps
 from qoslint.renderers.helm.templates.steps import ANY, Key, Step, is_at_or_under, walk_steps
-from qoslint.renderers.helm.values import HelmValues, coalesce_values
+from qoslint.renderers.helm.values import HelmValues, coalesce_values, parse_parameter_path
 from qoslint.renderers.records import HelmParameter
 from qoslint.renderers.secrets import iter_placeholders, name_placeholder
 from qoslint.source.document import parse_valid_documents
@@ -77,7 +77,10 @@ def find_missing_values(
         joined = _find_hyphenated_keys(uses, position.file)
         named = required = (joined - optional) or joined
     else:
-        named = required = _find_required_keys(uses, str(cause), position)
+        wanted = _find_required_keys(uses, str(cause), position)
+        # A message can name alternatives, such as a password or an existing Secret.
+        passed = {key for key in wanted if _format_name(key) in prepared.chart.pipeline_keys}
+        named = required = passed or wanted
 
     # The defaults of a subchart that is not fetched are not deploy-time values.
     if any(key[0] in prepared.missing_subcharts for key in named):
@@ -155,6 +158,26 @@ def build_schema_placeholders(keys: Iterable[Key]) -> tuple[HelmParameter, ...]:
     for key in sorted(keys):
         paths.append(tuple(int(name) if name.isdecimal() else name for name in key))
     return tuple(_build_placeholder(_format_name(path)) for path in paths)
+
+
+def build_pipeline_placeholders(
+    prepared: PreparedChart, names: Iterable[str]
+) -> tuple[HelmParameter, ...]:
+    """Return a parameter for each of the `--set` names whose value is unset or empty."""
+    merged = coalesce_values(prepared.tree, prepared.values)
+    parameters = []
+    for name in names:
+        key = parse_parameter_path(name)
+        is_empty = get_at_path(merged, key) in (None, "", {}, [])
+        if is_empty and not _is_in_default_list(key, prepared.values, merged):
+            parameters.append(_build_placeholder(name))
+    return tuple(parameters)
+
+
+def _is_in_default_list(key: FieldPath, own: HelmValues, merged: HelmValues) -> bool:
+    """Return whether setting a key would replace a whole list in the chart's defaults."""
+    lists = (key[:depth] for depth, step in enumerate(key) if isinstance(step, int))
+    return any(get_at_path(merged, path) and not get_at_path(own, path) for path in lists)
 
 
 def index_placeholders(prepared: PreparedChart) -> dict[Key, str]:

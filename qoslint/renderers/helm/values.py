@@ -46,6 +46,22 @@ def build_release_values(
     return release_values
 
 
+def parse_parameter_path(name: str) -> FieldPath:
+    """Convert a `--set` name to a field path, or to `("",)` if it is invalid."""
+    values: strvals.MutableValues = {}
+    try:
+        strvals.parse_into(values, name, "x", str)
+    except strvals.SetSyntaxError:
+        return ("",)
+    path: FieldPath = ()
+    value: object = values
+    while value and isinstance(value, dict | list):
+        last = len(value) - 1
+        step, value = next(iter(value.items())) if isinstance(value, dict) else (last, value[last])
+        path = (*path, step)
+    return path or ("",)
+
+
 def _expand_aliases(value: object) -> object:
     """Copy a value. Unlike after `deepcopy`, setting a field does not change its YAML aliases."""
     return map_leaves(lambda leaf: leaf, value)

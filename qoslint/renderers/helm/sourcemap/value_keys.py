@@ -16,10 +16,9 @@ from qoslint.core.span import (
     get_at_path,
     omit_fields,
 )
-from qoslint.renderers.helm import strvals
 from qoslint.renderers.helm.charts import ChartTree, parse_dependencies
 from qoslint.renderers.helm.preparation import PreparedChart
-from qoslint.renderers.helm.values import split_layers
+from qoslint.renderers.helm.values import parse_parameter_path, split_layers
 from qoslint.renderers.records import HelmParameter, ValuesLayer
 from qoslint.source.document import load_yaml_cached, parse_if_text
 from qoslint.source.embedded import find_block
@@ -95,22 +94,6 @@ def _search_parameter(parameter: HelmParameter, key: FieldPath) -> Iterator[_Key
     parameter_path = parse_parameter_path(parameter.name)
     if key[: len(parameter_path)] == parameter_path:
         yield _KeyMatch(len(key), parameter.location)
-
-
-def parse_parameter_path(name: str) -> FieldPath:
-    """Convert a `--set` name to a field path, or to `("",)` if it is invalid."""
-    values: strvals.MutableValues = {}
-    try:
-        strvals.parse_into(values, name, "x", str)
-    except strvals.SetSyntaxError:
-        return ("",)
-    path: FieldPath = ()
-    value: object = values
-    while value and isinstance(value, dict | list):
-        last = len(value) - 1
-        step, value = next(iter(value.items())) if isinstance(value, dict) else (last, value[last])
-        path = (*path, step)
-    return path or ("",)
 
 
 def _search_chart_defaults(

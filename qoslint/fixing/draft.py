@@ -111,6 +111,9 @@ class _Draft:
         self._renders = SharedRenders()
         self._last_trial: tuple[Mapping[str, bytes], ProjectState] | None = None
         self.editable = PathSet.from_paths(run_spec.selection.paths)
+        if run_spec.selection.cluster:  # An edit of a shared file reaches the other clusters too.
+            everywhere = replace(run_spec, selection=replace(run_spec.selection, cluster=""))
+            self._keep_loaded(load_run(everywhere, self._renders))
         self._check()
 
     def try_edits(self, texts: Mapping[str, str]) -> ProjectState:
@@ -143,12 +146,18 @@ class _Draft:
             rewrites.append(prepare_rewrite(tree, file, self._originals[file], text))
         return tuple(rewrites)
 
+    def _keep_loaded(self, state: ProjectState) -> None:
+        """Make every trial load the parts of a state, so that both sides have the same objects.
+
+        A neighbor that was never rendered is loaded in case it has context. A trial knows its
+        output and could skip it, but the edit would then seem to remove its objects.
+        """
+        loaded = frozenset(part.key for part in state.discovery.plan.parts if part.is_loaded)
+        self._run_spec = replace(self._run_spec, needs=replace(self._run_spec.needs, parts=loaded))
+
     def _check(self) -> None:
         self.state = self.try_edits({})
-        # A neighbor that was never rendered is loaded in case it has context. A trial knows better,
-        # but must load that neighbor too, or the edit would seem to remove its objects.
-        loaded = frozenset(part.key for part in self.state.discovery.plan.parts if part.is_loaded)
-        self._run_spec = replace(self._run_spec, needs=replace(self._run_spec.needs, parts=loaded))
+        self._keep_loaded(self.state)
         if self._downsize:
             # Lowering needs the source of every amount. Asked at once, they share a trial build.
             locate_queries(_iter_built_amounts(self.state))

@@ -8,6 +8,8 @@ from qoslint.fixing import draft as fixing
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
+from tests.fixing.builders import REMOTES, URL
+from tests.remote.download.builders import flux_kustomization, flux_source
 
 pytestmark = pytest.mark.slow
 
@@ -165,3 +167,14 @@ def test_fix_of_a_path_that_affects_another_object_is_refused(repository, replac
     reason = "rendering again did not change exactly the reported fields"
     repository.write(files).commit()
     assert run_fix(repository, {}, "web") == ({}, [reason])
+
+
+def test_fix_for_one_cluster_leaves_a_shared_base_alone(repository, qoslint):
+    files = REMOTES | NEIGHBORS
+    for cluster in ("dev", "prod"):
+        files[f"apps/{cluster}/kustomization.yaml"] = "resources: [../../cart]"
+        files[f"clusters/{cluster}/source.yaml"] = flux_source("GitRepository", URL)
+        files[f"clusters/{cluster}/a.yaml"] = flux_kustomization("GitRepository", f"apps/{cluster}")
+    repository.write(files).commit()
+    assert "not fixed cart/pod.yaml" in qoslint("check", "--fix", "cart", "--cluster=dev").stderr
+    assert qoslint("check", "--fix", "cart").returncode == 0

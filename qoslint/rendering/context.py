@@ -450,7 +450,10 @@ def _advise_on_missing_value(target: RenderTarget, key: str) -> str:
         "environments, under `charts` in .qoslint.yaml.",
     ]
     if not target.is_configured:
-        sentences.append("List all of them there: `qoslint init` prints those with values files.")
+        sentences.append(
+            "The chart's entry needs its `path` and all its `environments`, which `qoslint init` "
+            "prints if they have their own values files."
+        )
     if not is_mounted(file):
         sentences.append(f"Or give it a default in {file} that the chart accepts.")
         sentences.append(NO_SECRET_DEFAULT_HELP)

@@ -224,8 +224,9 @@ def test_no_post_renderer_is_printed_for_a_shared_release(resize, spec, overlay_
     changed, output = resize(files, {"shop/a": PEAK}, "--downsize", cluster="dev")
     assert not changed
     assert "merge this" not in output
-    assert f"by patching HelmRelease shop/a in {place}." in output
-    assert "apps/base/release.yaml, because that would also change prod." in output
+    assert f"patch HelmRelease shop/a in {place}." in output
+    assert "apps/base/release.yaml, because it would also change prod." in output
+    assert "sets requests.memory to 464Mi." in output
 
 
 def test_no_post_renderer_is_printed_for_a_base_that_production_may_use(resize):

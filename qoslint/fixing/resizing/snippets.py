@@ -11,7 +11,7 @@ from typing import NamedTuple
 from qoslint.core.fields import as_mapping, get_field
 from qoslint.core.findings import Location
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
-from qoslint.core.text import join_truncated
+from qoslint.core.text import join_truncated, join_with_and
 from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.patches import draft_patch, format_patch, nest_values
 from qoslint.fixing.resizing.planning import (
@@ -44,8 +44,8 @@ class Snippet(NamedTuple):
 
     place: str
     lines: tuple[str, ...]
-    caution: str = ""
-    """For a release that gets no lines, a sentence that says what they would change too."""
+    instructions: str = ""
+    """For a shared HelmRelease, which gets no lines, sentences that say how to patch it."""
 
 
 class _PatchList(NamedTuple):
@@ -167,13 +167,14 @@ def _find_release_place(
 
 
 def _describe_shared_release(
-    target: RenderTarget, file: str, cluster: str, files: SourceFiles, project: ProjectSizes
+    patch: NewPatch, file: str, cluster: str, files: SourceFiles, project: ProjectSizes
 ) -> Snippet | None:
     """Return a snippet without lines if a post renderer in `file` would reach other releases."""
+    target = patch.host
     release = project.documents.get(target.declared_by) if target.declared_by else None
     parent = (release and get_document_target(release)) or target
     if others := project.name_other_users(file, parent, cluster):
-        reason = f"that would also change {join_truncated(others)}"
+        reason = f"it would also change {join_truncated(others)}"
     elif file in project.unseen.stage_bases:
         reason = "production may use that file too"
     elif file in project.unseen.shared_files:
@@ -184,8 +185,12 @@ def _describe_shared_release(
     is_shared = bool(project.name_other_users(overlay, parent, cluster))
     if is_shared or not _is_own_file(overlay, parent, files, project):
         overlay = "an overlay that only this cluster uses"
-    caution = f"Do not add the post renderer to {file}, because {reason}."
-    return Snippet(f"{target.name} in {overlay}", (), caution)
+    settings = [f"{format_field_path(path[-2:])} to {text}" for path, text in patch.values.items()]
+    instructions = (
+        f"Give it a post renderer that sets {join_with_and(settings)}. "
+        f"Do not add that to {file}, because {reason}."
+    )
+    return Snippet(f"{target.name} in {overlay}", (), instructions)
 
 
 def _describe_file(file: str, files: SourceFiles) -> str:
@@ -233,9 +238,8 @@ def _draft_snippet(
             return _draft_values_snippet(values, location.file, target, files, project)
         if target.deployer == "HelmRelease":
             file, place = _find_release_place(target, files, project)
-            if shared := _describe_shared_release(target, file, cluster, files, project):
-                return shared
-            return NewPatch(document, amounts, target, get_resource_id(first.data).name, place)
+            patch = NewPatch(document, amounts, target, get_resource_id(first.data).name, place)
+            return _describe_shared_release(patch, file, cluster, files, project) or patch
 
     place = f"{location.file}:{location.span.start.line}"
     if location.remote_file:

@@ -61,8 +61,8 @@ def _describe_snippets(summary: ResizeSummary) -> Iterator[str]:
             yield f"To resize {subject}, merge this into {snippet.place}:"
             yield from (f"  {line}" for line in snippet.lines)
         else:
-            yield f"To resize {subject}, add a post renderer by patching {snippet.place}."
-            yield snippet.caution
+            yield f"To resize {subject}, patch {snippet.place}."
+            yield snippet.instructions
         yield ""
 
 

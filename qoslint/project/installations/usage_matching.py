@@ -48,8 +48,9 @@ _MAX_RELEASE_LENGTH = 53
 _MAX_NAME_LENGTH = 253
 _MAX_NAMED_RELEASES = 10
 _LIST_RELEASES = (
-    "List each release under `charts` in .qoslint.yaml, with the `values`, `release`, `namespace` "
-    "and `set` that you pass to Helm."
+    "List each release under `charts` in .qoslint.yaml, as an entry with the chart's `path` and "
+    "`environments`. Give each environment the `values`, `release`, `namespace` and `set` that you "
+    "pass to Helm."
 )
 
 

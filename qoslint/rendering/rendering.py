@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+import posixpath
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence, Set
 from itertools import zip_longest
 from typing import NamedTuple
 
+from qoslint.core.fields import get_field, get_str
 from qoslint.core.findings import Notice, NoticeKind, Remark
 from qoslint.core.gaps import Advice
 from qoslint.core.parallel import map_parallel
-from qoslint.core.span import FileLine
+from qoslint.core.span import FileLine, format_field_path, walk_fields
+from qoslint.core.text import join_truncated
 from qoslint.core.verdicts import Fault
 from qoslint.gitops.argocd.sources import iter_manifest_files, read_deployed_text
 from qoslint.gitops.objects import DEPLOYING_KINDS
@@ -31,7 +35,7 @@ from qoslint.renderers.kustomize.kustomization import InputRole
 from qoslint.renderers.kustomize.missing_files import MissingGeneratorFiles, find_stubbable_files
 from qoslint.renderers.kustomize.renderers import KustomizeRenderer
 from qoslint.renderers.parsing import ParsedFile, has_any_kind
-from qoslint.renderers.records import BuiltOverlay, ChartSpec, Overlay, RenderedChart
+from qoslint.renderers.records import BuiltOverlay, ChartSpec, HelmParameter, Overlay, RenderedChart
 from qoslint.renderers.target import (
     DirectorySpec,
     InlineSpec,
@@ -58,6 +62,7 @@ from qoslint.source.locations import FileSourceMap
 _MAX_API_RETRIES = 4
 _MAX_MISSING_VALUES = 50
 _MAX_RETRY_SECONDS = 30
+_CHECKED_LISTS = ("containers", "initContainers", "requests", "limits")
 _SUPPLY_VALUES = Advice(
     "too many missing values",
     "Add the missing values to a values file. For those that your pipeline passes, put examples "
@@ -331,6 +336,21 @@ class _ChartOutcome(NamedTuple):
         )
         return self.job._replace(chart=chart)
 
+    def report_absent_keys(self, refused: Set[HelmParameter]) -> RenderResult:
+        """Return the result, with an assumption about the keys whose placeholders it lacks."""
+        chart, output = self.job.chart, self.result.output
+        absent = {parameter.name for parameter in refused - set(chart.parameters)}
+        keys = [key for key in chart.pipeline_keys if key in absent]
+        if output.errors or not keys:
+            return self.result
+        notice = Notice(
+            f"The chart is checked without {join_truncated(keys)}, because it does not work with a "
+            "made-up value. Write an example under `set` in .qoslint.yaml.",
+            posixpath.join(chart.directory, "Chart.yaml"),
+        )
+        output = output._replace(assumptions=(*output.assumptions, notice))
+        return self.result._replace(output=output)
+
 
 def render_chart_targets(
     targets: Sequence[RenderTarget], context: RenderContext
@@ -405,15 +425,42 @@ def _add_pipeline_values(
         else:
             yield outcome.result
 
+    refused: defaultdict[str, set[HelmParameter]] = defaultdict(set)
     for batch in zip_longest(*attempts, fillvalue=()):
         jobs = []
         for outcome, keys in zip(latest.values(), batch, strict=True):
             if job := outcome.add_pipeline_keys(keys, context.checkout):
                 jobs.append(job)
         for trial in _render_with_retries(jobs, context):
-            if not (trial.result.errors or any(map(_is_unusable, trial.result.parsed_files))):
-                latest[trial.job.target.id] = trial
-    yield from (outcome.result for outcome in latest.values())
+            target_id = trial.job.target.id
+            if _can_replace(trial.result, latest[target_id].result):
+                latest[target_id] = trial
+            else:
+                refused[target_id].update(trial.job.chart.parameters)
+    for target_id, outcome in latest.items():
+        yield outcome.report_absent_keys(refused[target_id])
+
+
+def _can_replace(trial: RenderResult, previous: RenderResult) -> bool:
+    """Return whether a render with further placeholders works, and leaves no less to check.
+
+    A placeholder equals no other value, and `int` makes it 0. So it can switch a pod off, or take
+    it away from its LimitRanges and quotas, although the real value would not.
+    """
+    if trial.errors or any(map(_is_unusable, trial.parsed_files)):
+        return False
+    return Counter(_iter_checked_fields(previous)) <= Counter(_iter_checked_fields(trial))
+
+
+def _iter_checked_fields(result: RenderResult) -> Iterator[tuple[str, ...]]:
+    """Yield a key for each container, request and limit, with its namespace and replicas."""
+    for parsed in result.parsed_files:
+        for document in parsed.documents:
+            namespace = get_str(document.data, "metadata", "namespace")
+            replicas = str(get_field(document.data, "spec", "replicas"))
+            for path, _ in walk_fields(document.data):
+                if len(path) > 1 and path[-2] in _CHECKED_LISTS:
+                    yield namespace, replicas, format_field_path(path[-2:])
 
 
 def _copy_chart_inputs(chart: ChartSpec, context: RenderContext) -> tuple[str, ...]:

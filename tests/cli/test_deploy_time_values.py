@@ -100,6 +100,32 @@ def test_placeholder_that_a_template_shortens_is_not_rejected(list_pods, name):
     assert len(list_pods(files | leave_to_pipeline("commit"))) == 2
 
 
+@pytest.mark.parametrize(
+    "template",
+    [
+        '{{ if eq (.Values.extra | default "a") "a" }}\n' + WEB + "{{ end }}",
+        deployment("web", memory(100), namespace='{{ .Values.extra | default "shop" }}'),
+        deployment("web", memory(100), replicas="{{ .Values.extra | default 2 | int }}"),
+        deployment("web", '{{ index .Values (.Values.extra | default "small") | toJson }}'),
+    ],
+    ids=["pod", "namespace", "replicas", "requests"],
+)
+def test_placeholder_takes_nothing_out_of_the_check(qoslint, repository, template):
+    limits = {"limits": [{"type": "Container", "min": {"memory": "200Mi"}}]}
+    policy = {"kind": "LimitRange", "metadata": {"name": "a", "namespace": "shop"}, "spec": limits}
+    files = build_chart(template, f"small: {memory(100)}") | leave_to_pipeline("extra", "tag")
+    repository.write(files | {"chart/templates/a.yaml": json.dumps({"apiVersion": "v1", **policy})})
+    cold, warm = qoslint("check", "-v").stdout, qoslint("check", "-v").stdout
+    assert cold == warm
+    assert "error QOS203" in cold
+    assert "checked without extra, because" in " ".join(cold.split())
+
+
+def test_limit_that_the_pipeline_passes_is_not_taken_from_the_template(list_pods):
+    resources = memory(300, 200).replace("200Mi", '{{ .Values.limit | default "200Mi" | quote }}')
+    assert list_pods(build_chart(deployment("web", resources)) | leave_to_pipeline("limit")) == []
+
+
 def test_list_in_the_defaults_is_not_replaced(list_pods):
     template = "{{ range .Values.apps }}\n" + deployment("{{ .name }}", memory(100)) + "{{ end }}"
     files = build_chart(template, "apps: [{name: a}, {name: b}]")
@@ -156,7 +182,7 @@ def test_remedy_for_a_new_secret_needs_no_default(qoslint, repository, list_pods
         {"chart/values-prod.yaml": LOCKED},
         {"chart/values/prod.yaml": LOCKED},
         {"env/prod/values.yaml": LOCKED},
-        {"chart/values-secrets.yaml": LOCKED, "chart/values-prod.yaml": "tier: b"},
+        {"chart/secrets.yaml": LOCKED, "chart/values-prod.yaml": "tier: b"},
         {"chart/values-prod-secrets.yaml": LOCKED, "chart/values-production.yaml": "tier: b"},
     ],
 )

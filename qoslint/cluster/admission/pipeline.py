@@ -74,8 +74,8 @@ from qoslint.k8s.api.workloads import (
     get_pod_template,
 )
 
-_CUT_PLACEHOLDER = re.compile(r'Invalid value: "[\w.-]*\$\{[\w.-]*"')
-"""Matches a name or label with what `trunc 7` leaves of `${image.tag}`."""
+_CUT_PLACEHOLDER = re.compile(r'\$\{[\w.-]*"')
+"""Matches the end of a quoted name or label with what `trunc 7` leaves of `${image.tag}`."""
 # Most workloads are the same at both revisions of a comparison, and often in several clusters.
 _TOO_LONG = re.compile(r'"(?P<value>[\w.-]+)": must be no more than (?P<limit>\d+)')
 _MAX_CACHED_WORKLOADS = 10_000

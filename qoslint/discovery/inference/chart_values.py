@@ -22,10 +22,12 @@ from functools import partial
 
 from qoslint.core.doubts import Doubt, DoubtKind
 from qoslint.core.fields import Fields
+from qoslint.core.findings import OBJECT
 from qoslint.core.serialization import compute_digest
+from qoslint.core.text import join_truncated
 from qoslint.core.verdicts import Fault
 from qoslint.discovery.inference.left_out import LeftOut, LeftOutKind
-from qoslint.discovery.inference.values_files import OWN_VALUES_FILE, ChartMatcher
+from qoslint.discovery.inference.values_files import ChartMatcher
 from qoslint.discovery.inference.values_names import (
     ValuesFile,
     find_lower_layer,
@@ -40,6 +42,7 @@ from qoslint.source.document import InvalidDocument
 from qoslint.source.encoding import is_sops_encrypted
 from qoslint.source.recorder import Recorder
 
+_VALUES_FILE = re.compile(r"values[-.](?!schema\.)[^/]+\.ya?ml")
 _TEMPLATE_SYNTAX = re.compile(r"\{[{%]|[$%]\{|<%")
 _IMAGE_TAG_KEY = re.compile(r"(?:(?<![^._])tag|Tag)$")
 _CI_VALUES_FILE = re.compile(r"ci/[^/]+-values\.ya?ml")
@@ -150,7 +153,11 @@ class StandaloneCharts:
         paths = [file.path for file in self.files[result.target.directory]]
         if not (result.missing_values and find_lower_layer(_get_layers(result)[-1].file, paths)):
             return result
-        return _add_missing_value_doubt(result, _PARTIAL_VALUES)
+        missing = {
+            key: replace(item, evidence=item.evidence.add_doubts(_PARTIAL_VALUES))
+            for key, item in result.missing_values.items()
+        }
+        return result._replace(missing_values=missing)
 
     def iter_paired_values(self) -> Iterator[str]:
         """Yield the values files that the last `render` call rendered a chart with."""
@@ -199,7 +206,7 @@ class StandaloneCharts:
     def _list_files(self, chart: RenderTarget) -> tuple[Sequence[str], Sequence[str]]:
         """Return the values files of a chart's variants, and the files of the chart itself."""
         own_files = self._checkout.list_chart_files(chart.directory)
-        return self._list_own_files(chart, OWN_VALUES_FILE), own_files
+        return self._list_own_files(chart, _VALUES_FILE), own_files
 
     def _list_own_files(self, chart: RenderTarget, pattern: re.Pattern[str]) -> list[str]:
         files = []
@@ -310,23 +317,24 @@ def _doubt_locked_values(result: RenderResult, locked: Iterable[ValuesFile]) -> 
     target = result.target
     if not (target.is_standalone_chart and result.missing_values):
         return result
-    for file in locked:
-        if file.chart == target.directory and not _is_other_stage(file.variant, target.variant):
-            doubt = Doubt(
-                DoubtKind.UNREADABLE_VALUES,
-                f"git-crypt has locked {file.path}, which may set the value",
-                "run `git-crypt unlock`",
-                is_in_complaint=True,
-            )
-            return _add_missing_value_doubt(result, doubt)
-    return result
-
-
-def _add_missing_value_doubt(result: RenderResult, doubt: Doubt) -> RenderResult:
-    missing = {
-        key: replace(item, evidence=item.evidence.add_doubts(doubt))
-        for key, item in result.missing_values.items()
-    }
+    own = (file for file in locked if file.chart == target.directory)
+    paths = [file.path for file in own if not _is_other_stage(file.variant, target.variant)]
+    if not paths:
+        return result
+    doubt = Doubt(
+        DoubtKind.UNREADABLE_VALUES,
+        f"git-crypt has locked {join_truncated(paths)}, which may set the value",
+        "run `git-crypt unlock`",
+        is_in_complaint=True,
+    )
+    missing = {}
+    for key, failure in result.missing_values.items():
+        missing[key] = replace(
+            failure,
+            message=f"{OBJECT} does not render without {key}, which no readable values file sets",
+            help=f"Make sure that the encrypted values set `{key}`, and check its spelling.",
+            evidence=failure.evidence.add_doubts(doubt),
+        )
     return result._replace(missing_values=missing)
 
 

@@ -45,8 +45,6 @@ from qoslint.source.path_roles import SAMPLE_ROLES, find_directory_role, find_ex
 from qoslint.source.paths import find_enclosing, iter_parents
 from qoslint.source.recorder import Recorder
 
-OWN_VALUES_FILE = re.compile(r"values[-.](?!schema\.)[^/]+\.ya?ml")
-"""Matches the files in a chart's directory that hold its values, whatever their content is."""
 _VALUES_DIRECTORY = re.compile(
     r"(?:helm[-_])?(?:values?(?:[-_]files|\.d)?|vars|overrides|envs?|env\.d|environments?|stages)"
 )
@@ -105,7 +103,7 @@ class ChartMatcher:
             return None
         [chart] = charts
         variant, is_conventional = _find_variant(relative, posixpath.basename(chart))
-        if chart == home and OWN_VALUES_FILE.fullmatch(relative):
+        if posixpath.dirname(path) == chart and YAML_SUFFIX.search(path):
             return ValuesFile(path, variant, chart)
         # `monitoring/values-prod.yaml` may be for a remote chart.
         is_named = bool(self._find_named_charts(charts, relative))

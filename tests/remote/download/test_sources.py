@@ -251,7 +251,9 @@ def test_errors_in_fetched_content_are_reported_at_the_reference(project, server
     assert "path is missing" in message
 
 
-@pytest.mark.parametrize("style", ["argocd", "flux", "oci", "dependency"])
+@pytest.mark.parametrize(
+    "style", ["argocd", "flux", pytest.param("oci", marks=pytest.mark.slow), "dependency"]
+)
 def test_an_upgrade_is_reported_on_the_version_line(project, server, request, style):
     host = (registry := request.getfixturevalue("registry")).host if style == "oci" else ""
     for version, resources in (("1.0.0", GUARANTEED), ("2.0.0", BURSTABLE)):

@@ -16,7 +16,6 @@ from tests.remote.download.servers import LOGIN, Registry, WebServer, create_cer
 
 @pytest.fixture(scope="session")
 def certificate(tmp_path_factory):
-    require_program("openssl")
     return create_certificate(tmp_path_factory.mktemp("tls"))
 
 

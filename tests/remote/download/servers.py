@@ -16,6 +16,7 @@ import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import requests
+import trustme
 
 USER, PASSWORD = "robot", "hunter2-secret"
 LOGIN = base64.b64encode(f"{USER}:{PASSWORD}".encode()).decode()
@@ -58,12 +59,12 @@ def build_oci_manifest(content, types):
 
 
 def create_certificate(directory):
-    command = (
-        "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test "
-        "-addext subjectAltName=DNS:localhost,IP:127.0.0.1 "
-        "-addext keyUsage=digitalSignature,keyCertSign -keyout tls.key -out tls.crt"
-    )
-    subprocess.run(command.split(), cwd=directory, check=True, capture_output=True)
+    """Write tls.key and tls.crt. The latter includes the CA, so that clients can trust the file."""
+    authority = trustme.CA()
+    issued = authority.issue_cert("localhost", "127.0.0.1")
+    issued.private_key_pem.write_to_path(directory / "tls.key")
+    chain = (*issued.cert_chain_pems, authority.cert_pem)
+    (directory / "tls.crt").write_bytes(b"".join(pem.bytes() for pem in chain))
     return directory / "tls.crt"
 
 

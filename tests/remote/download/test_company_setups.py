@@ -11,6 +11,7 @@ import pytest
 from qoslint.remote.download import policy
 from qoslint.remote.download.http import find_proxies
 from tests.builders import pod
+from tests.programs import require_program
 from tests.remote.download.builders import GUARANTEED, application, chart, deploy, run_hook
 from tests.remote.download.servers import PASSWORD, USER, Registry, WebServer, digest
 
@@ -26,6 +27,7 @@ esac
 @pytest.fixture(scope="module")
 def company(tmp_path_factory):
     """A directory with a CA that Python's strict mode rejects, and a certificate for 127.0.0.1."""
+    require_program("openssl")
     directory = tmp_path_factory.mktemp("company")
     (directory / "trusted").mkdir()
     request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"

@@ -1,5 +1,6 @@
 """The links, commands, output and configuration files shown in the documentation."""
 
+import datetime
 import os
 import re
 import shlex
@@ -18,6 +19,8 @@ from qoslint.source.document import load_yaml
 ROOT = Path(__file__).parent.parent
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
 GIT = "git -c user.name=a -c user.email=a@example.org"
+SNAPSHOT = load_yaml((ROOT / "examples/right-sizing/qoslint-snapshot.yaml").read_text("utf-8"))
+SNAPSHOT_TIME = datetime.datetime.fromisoformat(f"{SNAPSHOT['date']}T12:00Z")
 
 
 def for_each_block(info):
@@ -106,16 +109,22 @@ def replay_steps(text, monkeypatch):
             run_session(block, monkeypatch)
 
 
-@pytest.mark.slow
-@for_each_block("console")
-@pytest.mark.golden
-def test_session_shows_real_output(page, block, tmp_path, monkeypatch):
+@pytest.fixture
+def examples(tmp_path, monkeypatch):
+    """Change to a repository with a copy of examples/."""
     shutil.copytree(ROOT / "examples", tmp_path / "examples", ignore=lambda *_: ["plugin"])
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "80")
     subprocess.run(
         f"git init -q -b main && git add -A && {GIT} commit -q -m examples", shell=True, check=True
     )
+
+
+@pytest.mark.slow
+@for_each_block("console")
+@pytest.mark.golden
+def test_session_shows_real_output(page, block, examples, monkeypatch, time_machine):
+    time_machine.move_to(SNAPSHOT_TIME)
     if page == ROOT / "docs/index.md":  # Each step of this page builds on the earlier ones.
         replay_steps(page.read_text("utf-8").partition(f"```console\n{block}```")[0], monkeypatch)
     transcript = run_session(block, monkeypatch)
@@ -125,6 +134,19 @@ def test_session_shows_real_output(page, block, tmp_path, monkeypatch):
         page.write_text(page.read_text("utf-8").replace(old, new), "utf-8")
     else:
         assert block == transcript
+
+
+def test_an_old_example_snapshot_only_adds_a_notice(examples, tmp_path, monkeypatch, time_machine):
+    time_machine.move_to(SNAPSHOT_TIME + datetime.timedelta(days=365))
+    guide = (ROOT / "docs/guides/right-sizing.md").read_text("utf-8")
+    blocks = re.findall(r"(?ms)^```console\n(.*?)^```", guide)
+    transcript = ""
+    for block in blocks:
+        monkeypatch.chdir(tmp_path)
+        transcript += run_session(block, monkeypatch)
+    notice = r".*: The snapshot is 365\s+days\s+old;[^.]*\.\n"
+    assert re.search(notice, transcript)
+    assert re.sub(notice, "", transcript) == "".join(blocks)
 
 
 def test_ci_runs_every_default_session():

@@ -15,7 +15,7 @@ from tests.control_plane.servers import History, run_prometheus
 from tests.programs import require_program
 from tests.remote.download.builders import chart_spec, flux_source, release
 from tests.remote.download.servers import WebServer, pack
-from tests.usage.snapshot.builders import days_ago, limit_range, live_node, live_pod
+from tests.usage.snapshot.builders import YESTERDAY, days_ago, limit_range, live_node, live_pod
 
 pytestmark = pytest.mark.slow
 
@@ -160,7 +160,7 @@ def test_documented_role_reads_everything_but_no_secrets(cluster, take_snapshot,
     assert [(node["name"], node["count"]) for node in data["nodes"]] == [("general", 2)]
     names = [obj["metadata"]["name"] for obj in data["objects"] if obj["kind"] != "Namespace"]
     assert names == ["bounds", "total", "high", "gvisor", "agent"]
-    kill = {"oomKills": 1, "oomKilled": days_ago(1), "oomLimit": "256Mi"}
+    kill = {"oomKills": 1, "oomKilled": YESTERDAY, "oomLimit": "256Mi"}
     # These have about two hours of history, and no other metrics.
     usage = {key: entry for key, entry in data["usage"].items() if entry.pop("days") < 0.2}
     assert "No OOM history for 3 of 7 containers" in result.stderr

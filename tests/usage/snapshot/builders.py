@@ -21,7 +21,7 @@ def live_pod(workload, namespace="shop", killed_at=None):
     pod["metadata"]["labels"] = {"pod-template-hash": "6d4cf56db6"}
     if killed_at:
         container["resources"] = {"limits": {"memory": killed_at}}
-        state = {"reason": "OOMKilled", "exitCode": 137, "finishedAt": f"{days_ago(1)}T10:00:00Z"}
+        state = {"reason": "OOMKilled", "exitCode": 137, "finishedAt": f"{YESTERDAY}T10:00:00Z"}
         pod["status"] = {"containerStatuses": [{"name": "app", "lastState": {"terminated": state}}]}
     return pod
 
@@ -56,7 +56,8 @@ def snapshot(usage=None, **sections):
 
 HISTORY = {"days": 14, "oomKills": 0}
 PEAK = {"memory": "400Mi", **HISTORY}
-KILL = {"oomKilled": days_ago(1), "oomLimit": "1000Mi"}
+YESTERDAY = days_ago(1)  # Computed once, because a run can pass midnight.
+KILL = {"oomKilled": YESTERDAY, "oomLimit": "1000Mi"}
 
 
 def memory(request=None, limit=None):

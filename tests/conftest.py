@@ -23,6 +23,8 @@ from qoslint.renderers.helm import renderers
 from qoslint.renderers.records import HelmRenderer
 from qoslint.source.git_metadata import CI_REVISION_VARIABLES
 
+pytest_plugins = ["pytester", "tests.programs"]
+
 settings.register_profile("untimed", deadline=None)
 settings.load_profile("untimed")
 

@@ -1,10 +1,15 @@
-"""The programs that tests need. A test that lacks one is skipped, but fails in CI."""
+"""The programs that tests need.
+
+A fast test that needs more than Python, Git and a shell fails, even if the program is installed.
+A slow test that lacks a program is skipped, but fails in CI.
+"""
 
 import os
 import platform
 import shlex
 import shutil
 import sys
+import tempfile
 from pathlib import Path
 
 import pytest
@@ -14,13 +19,42 @@ _MUST_HAVE_ALL = bool(os.environ.get("CI")) and (sys.platform, platform.machine(
     "linux",
     "x86_64",
 )
+# Git, and what every Linux and macOS system has. Git's own scripts need such utilities too.
+_FAST_PROGRAMS = (
+    *("git", "sh", "bash", "basename", "cat", "cp", "dirname", "echo", "false", "head"),
+    *("mkdir", "sed", "seq", "sleep", "touch", "true", "uname"),
+)
+_FAST_PATH = pytest.StashKey[str]()
+_is_fast_test = False
 
 PYTHON = shlex.quote(sys.executable)
 """This interpreter, as a word of a shell command."""
 
 
+def pytest_configure(config):
+    """Create the only directory on the PATH of fast tests."""
+    directory = tempfile.TemporaryDirectory(prefix="fast-programs-")
+    config.add_cleanup(directory.cleanup)
+    config.stash[_FAST_PATH] = directory.name
+    for name in _FAST_PROGRAMS:
+        if program := shutil.which(name):
+            Path(directory.name, name).symlink_to(program)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item):
+    """Hide other programs from a fast test. A fixture would start after those of a wider scope."""
+    with pytest.MonkeyPatch.context() as patch:
+        if not (item.get_closest_marker("slow") or item.get_closest_marker("corpus")):
+            patch.setenv("PATH", item.config.stash[_FAST_PATH])
+            patch.setattr(sys.modules[__name__], "_is_fast_test", True)
+        return (yield)
+
+
 def require(found, name):
-    """Return `found`, or end the test if it is empty."""
+    """Return `found`. End the test if that is empty, or if the test is not marked as slow."""
+    if _is_fast_test:
+        pytest.fail(f"a test that needs {name} must be marked as slow")
     if not found:
         stop = pytest.fail if _MUST_HAVE_ALL else pytest.skip
         stop(f"{name} is missing; `.ci/run` installs all that the tests need")

@@ -1,7 +1,5 @@
 """Discovery assigns every file to exactly one category."""
 
-import subprocess
-
 import pytest
 
 from qoslint.core.gaps import GapCause
@@ -25,11 +23,8 @@ NO_KIND = "skipped: without a Kubernetes kind"
 
 
 def count_files(root):
-    """Count files and links to files independently, with find(1)."""
-    process = subprocess.run(
-        ["find", str(root), "-xtype", "f", "-printf", "."], capture_output=True, check=True
-    )
-    return len(process.stdout)
+    """Count files and links to files, independently of discovery."""
+    return sum(path.is_file() for path in root.rglob("*"))
 
 
 def list_categorized_files(discovery):

@@ -3,7 +3,6 @@
 import os
 import shutil
 import socket
-import subprocess
 
 import pytest
 
@@ -37,26 +36,6 @@ def walk_paths(root, *paths):
     return [entry.path for entry in walk_entries(root, *paths)]
 
 
-def count_with_find(*paths):
-    """Count the regular files and symlinks outside `.git` using `find`."""
-    expression = [
-        "-name",
-        ".git",
-        "-prune",
-        "-o",
-        "(",
-        "-type",
-        "f",
-        "-o",
-        "-type",
-        "l",
-        ")",
-        "-print0",
-    ]
-    result = subprocess.run(["find", *paths, *expression], capture_output=True, check=True)
-    return result.stdout.count(b"\0")
-
-
 def count_open_descriptors():
     return len(os.listdir("/proc/self/fd"))  # noqa: PTH208 - only the count is needed
 
@@ -81,7 +60,7 @@ class TestWalking:
 
     def test_every_regular_file_is_counted_once(self, wild):
         entries = walk_entries(wild)
-        assert len(entries) == count_with_find(wild)
+        assert len(entries) == 14  # 11 regular files outside .git, and 3 symlinks
         assert len({entry.path for entry in entries}) == len(entries)
 
     def test_git_directory_is_listed_when_requested(self, wild):

@@ -10,7 +10,7 @@ import pytest
 
 from tests.cli.conftest import qoslint, qoslint_process  # noqa: F401
 from tests.conftest import Repository
-from tests.programs import require_program, require_variable
+from tests.programs import require_variable
 from tests.remote.download.servers import LOGIN, Registry, WebServer, create_certificate
 
 
@@ -52,7 +52,6 @@ other_server = pytest.fixture(_serve, name="other_server")
 
 @pytest.fixture(scope="session")
 def running_registry(tmp_path_factory, certificate):
-    require_program("docker-registry")
     registry = Registry(tmp_path_factory.mktemp("registry"), certificate)
     yield registry
     registry.stop()

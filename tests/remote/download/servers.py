@@ -18,6 +18,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import requests
 import trustme
 
+from tests.programs import require_program
+
 USER, PASSWORD = "robot", "hunter2-secret"
 LOGIN = base64.b64encode(f"{USER}:{PASSWORD}".encode()).decode()
 _HTPASSWD = "robot:$2y$04$iTb5m6H.TzoxYzTqU3C6eeoLBSjX572k0wIVXU29qoi6cOy1b6EtW"
@@ -186,7 +188,7 @@ class Registry:
         (directory / "config.yaml").write_text(json.dumps(config, default=str))
         self._certificate = str(certificate)
         self._process = subprocess.Popen(
-            ["docker-registry", "serve", directory / "config.yaml"],
+            [require_program("docker-registry"), "serve", directory / "config.yaml"],
             stdout=subprocess.DEVNULL,
             stderr=subprocess.PIPE,
             text=True,

@@ -39,6 +39,7 @@ class ProjectSizes(ClusterSizes):
         """Index the workloads."""
         super().__init__(state.with_cluster("").clusters)
         self.documents = state.documents
+        self.selected_cluster = state.selection.cluster
         self.snapshots = state.config.snapshots
         self.tool_files = state.discovery.guessed_routes
         """By route, the file of a tool that sets values which qoslint does not see."""

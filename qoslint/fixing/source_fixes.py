@@ -33,6 +33,7 @@ from qoslint.usage.guards import is_generated
 _MAX_RENDERS = 20
 _TOO_MANY = "too many edits to verify; run --fix on fewer paths"
 _OTHER_CHANGE = "rendering again did not change exactly the reported fields"
+_OTHER_CLUSTER = f"{_OTHER_CHANGE}; if other clusters share this file, leave out --cluster"
 
 
 class FixPlan(NamedTuple):
@@ -73,7 +74,9 @@ def plan_fixes(
 
     def explain_other_change(batch: Sequence[Finding]) -> str:
         after = readmit(apply_fixes(batch, texts)[0])
-        return "" if _is_confirmed(batch, before, after.documents) else _OTHER_CHANGE
+        if _is_confirmed(batch, before, after.documents):
+            return ""
+        return _OTHER_CLUSTER if before.selected_cluster else _OTHER_CHANGE
 
     def explain_harm(batch: Sequence[Finding]) -> str:
         after = readmit(apply_fixes(batch, texts)[0])

@@ -430,7 +430,8 @@ def _add_pipeline_advice(advice: str, target: RenderTarget, error: RenderError) 
         return (
             f"{advice} If the chart renders in your pipeline, the cause is a value that qoslint "
             f"made up: give {join_truncated(keys)} a valid default in values.yaml. "
-            f"{NO_SECRET_DEFAULT_HELP}"
+            f"{NO_SECRET_DEFAULT_HELP} Write its example under `set`, in the chart's environments "
+            "under `charts` in .qoslint.yaml."
         )
     return advice
 
@@ -455,7 +456,10 @@ def _advise_on_missing_value(target: RenderTarget, key: str) -> str:
             "prints if they have their own values files."
         )
     if not is_mounted(file):
-        sentences.append(f"Or give it a default in {file} that the chart accepts.")
+        sentences.append(
+            f"Instead of listing the key, you can give it a default in {file} that the chart "
+            "accepts."
+        )
         sentences.append(NO_SECRET_DEFAULT_HELP)
     return " ".join(sentences)
 

@@ -176,5 +176,5 @@ def test_fix_for_one_cluster_leaves_a_shared_base_alone(repository, qoslint):
         files[f"clusters/{cluster}/source.yaml"] = flux_source("GitRepository", URL)
         files[f"clusters/{cluster}/a.yaml"] = flux_kustomization("GitRepository", f"apps/{cluster}")
     repository.write(files).commit()
-    assert "not fixed cart/pod.yaml" in qoslint("check", "--fix", "cart", "--cluster=dev").stderr
+    assert "leave out --cluster" in qoslint("check", "--fix", "cart", "--cluster=dev").stderr
     assert qoslint("check", "--fix", "cart").returncode == 0

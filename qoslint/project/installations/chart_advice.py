@@ -52,7 +52,7 @@ def add_chart_advice(state: ProjectState) -> ProjectState:
 
     build_setting = cache(state.installations.build_pairing_setting)
     unclear = _find_unclear_files(state)
-    omitted = printed | _find_contested_charts(state, unclear, unmatched)
+    omitted = printed | _find_contested_charts(state, unmatched)
     pairings = {
         file: build_setting(chart) for file, chart in unclear.items() if chart not in omitted
     }
@@ -127,14 +127,13 @@ def _find_unclear_files(state: ProjectState) -> Mapping[str, str]:
     }
 
 
-def _find_contested_charts(
-    state: ProjectState, unclear: Mapping[str, str], measured: Set[str]
-) -> set[str]:
+def _find_contested_charts(state: ProjectState, measured: Set[str]) -> set[str]:
     """Return the charts whose entries would take files that a `measured` chart may use."""
     contested = set()
-    for file, chart in unclear.items():
-        if any(state.loader.scanner.may_be_values_of(other, file) for other in measured):
-            contested.add(chart)
+    may_be_values_of = state.loader.scanner.may_be_values_of
+    for file in chain.from_iterable(state.discovery.values_files.values()):
+        if not file.is_certain and any(may_be_values_of(chart, file.path) for chart in measured):
+            contested.add(file.chart)
     return contested
 
 

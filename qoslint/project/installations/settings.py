@@ -166,9 +166,9 @@ class Installations:
         for chart, own in group_by(layerings, lambda item: item.chart).items():
             if chart in printed:
                 sentences.append(
-                    "Run this check with -v and without --fix to see the `charts` setting for "
-                    f"{chart or '.'}/. List each environment's values files there, in the order "
-                    "that you pass them to Helm."
+                    "Run this check with -v and without --fix to see what to write under `charts` "
+                    f"for {chart or '.'}/. List each environment's values files there, in the "
+                    "order that you pass them to Helm."
                 )
                 continue
             lower_files = {item.upper: item.lower for item in reversed(own)}

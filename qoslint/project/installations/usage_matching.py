@@ -325,7 +325,7 @@ def _describe_remedy(
             f"{unmatched.file}`. For NAME, choose from {format_choices(clusters)}."
         )
     withheld = {}
-    for match in all_matches:
+    for match in (*all_matches, *matches):  # The reasons of this file win.
         if reason := _describe_contradiction(match, state):
             withheld[match.chart_directory] = reason
     sentences = []

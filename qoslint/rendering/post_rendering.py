@@ -127,7 +127,7 @@ def _describe_render(
         is_standalone_chart=target.is_standalone_chart,
         assumed_release=target.assumed_release,
         is_partial=bool(output.omitted),
-        has_pipeline_keys=bool(target.pipeline_keys),
+        pipeline_keys=target.pipeline_keys,
         has_placeholder_values=bool(output.missing_values) or has_placeholders,
         fleet_reason=target.fleet_reason,
         sharing_reason=target.sharing_reason,

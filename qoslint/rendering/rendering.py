@@ -63,6 +63,12 @@ _MAX_API_RETRIES = 4
 _MAX_MISSING_VALUES = 50
 _MAX_RETRY_SECONDS = 30
 _CHECKED_LISTS = ("containers", "initContainers", "requests", "limits")
+_PLACEMENT_FIELDS = (
+    ("nodeName",),
+    ("nodeSelector",),
+    ("tolerations",),
+    ("affinity", "nodeAffinity"),
+)
 _SUPPLY_VALUES = Advice(
     "too many missing values",
     "Add the missing values to a values file. For those that your pipeline passes, put examples "
@@ -317,11 +323,12 @@ class _ChartOutcome(NamedTuple):
     job: _PreparedChart
     result: RenderResult
 
-    def add_pipeline_keys(self, keys: Iterable[str], checkout: Checkout) -> _PreparedChart | None:
+    def add_pipeline_keys(self, keys: Sequence[str], checkout: Checkout) -> _PreparedChart | None:
         """Return the job with placeholders for the keys, or None if they can change nothing."""
         chart, errors = self.job.chart, self.result.errors
-        cause = errors[0].cause if errors else HelmCause("")
-        if cause is None:  # The failure does not depend on the values.
+        causes = [error.cause for error in errors if error.cause]
+        fails_with_any_values = bool(errors) and not causes
+        if fails_with_any_values or not keys:
             return None
         try:
             release = prepare_chart(load_chart(checkout.directory, chart.directory), chart)
@@ -330,9 +337,10 @@ class _ChartOutcome(NamedTuple):
         placeholders = build_pipeline_placeholders(release, keys)
         if not placeholders:
             return None
+        has_schema_error = any(cause.is_schema_error for cause in causes)
         chart = chart._replace(
             parameters=(*chart.parameters, *placeholders),
-            skip_schema=chart.skip_schema or not cause.is_schema_error,
+            skip_schema=chart.skip_schema or not has_schema_error,
         )
         return self.job._replace(chart=chart)
 
@@ -344,8 +352,8 @@ class _ChartOutcome(NamedTuple):
         if output.errors or not keys:
             return self.result
         notice = Notice(
-            f"The chart is checked without {join_truncated(keys)}, because it does not work with a "
-            "made-up value. Write an example under `set` in .qoslint.yaml.",
+            f"The chart is checked without {join_truncated(keys)}, because with a made-up value it "
+            "fails or has less to check. Write an example under `set` in .qoslint.yaml.",
             posixpath.join(chart.directory, "Chart.yaml"),
         )
         output = output._replace(assumptions=(*output.assumptions, notice))
@@ -415,21 +423,21 @@ def _add_pipeline_values(
     shows which values beside them are missing, such as `image.repository`.
     """
     latest: dict[str, _ChartOutcome] = {}
-    attempts: list[list[tuple[str, ...]]] = []
+    attempts: dict[str, list[tuple[str, ...]]] = {}
     for outcome in outcomes:
         target, keys = outcome.job.target, outcome.job.chart.pipeline_keys
         if keys:
             latest[target.id] = outcome
             single_keys = [(key,) for key in keys] if len(keys) > 1 else []
-            attempts.append([keys, *single_keys])
+            attempts[target.id] = [keys, *single_keys]
         else:
             yield outcome.result
 
     refused: defaultdict[str, set[HelmParameter]] = defaultdict(set)
-    for batch in zip_longest(*attempts, fillvalue=()):
+    for batch in zip_longest(*attempts.values(), fillvalue=()):
         jobs = []
-        for outcome, keys in zip(latest.values(), batch, strict=True):
-            if job := outcome.add_pipeline_keys(keys, context.checkout):
+        for target_id, keys in zip(attempts, batch, strict=True):
+            if job := latest[target_id].add_pipeline_keys(keys, context.checkout):
                 jobs.append(job)
         for trial in _render_with_retries(jobs, context):
             target_id = trial.job.target.id
@@ -442,7 +450,7 @@ def _add_pipeline_values(
 
 
 def _can_replace(trial: RenderResult, previous: RenderResult) -> bool:
-    """Return whether a render with further placeholders works, and leaves no less to check.
+    """Return whether a render with further placeholders works, and keeps all checked fields.
 
     A placeholder equals no other value, and `int` makes it 0. So it can switch a pod off, or take
     it away from its LimitRanges and quotas, although the real value would not.
@@ -453,14 +461,23 @@ def _can_replace(trial: RenderResult, previous: RenderResult) -> bool:
 
 
 def _iter_checked_fields(result: RenderResult) -> Iterator[tuple[str, ...]]:
-    """Yield a key for each container, request and limit, with its namespace and replicas."""
+    """Yield a key for each container, request and limit, with its namespace and replicas.
+
+    A pod has a key too, unless a placeholder in its choice of node makes the whole pod unknown.
+    """
     for parsed in result.parsed_files:
         for document in parsed.documents:
             namespace = get_str(document.data, "metadata", "namespace")
             replicas = str(get_field(document.data, "spec", "replicas"))
-            for path, _ in walk_fields(document.data):
+            for path, value in walk_fields(document.data):
                 if len(path) > 1 and path[-2] in _CHECKED_LISTS:
                     yield namespace, replicas, format_field_path(path[-2:])
+                if get_field(value, "containers") and not _has_unknown_placement(value):
+                    yield namespace, replicas, "pod"
+
+
+def _has_unknown_placement(pod_spec: object) -> bool:
+    return any("${" in str(get_field(pod_spec, *path)) for path in _PLACEMENT_FIELDS)
 
 
 def _copy_chart_inputs(chart: ChartSpec, context: RenderContext) -> tuple[str, ...]:

@@ -111,8 +111,8 @@ class RenderInfo(NamedTuple):
     """The name of the Helm release, if nothing states it."""
     is_partial: bool = False
     """Whether a remote dependency was left out."""
-    has_pipeline_keys: bool = False
-    """Whether the configuration says that a pipeline passes some of its Helm values."""
+    pipeline_keys: tuple[str, ...] = ()
+    """As `ChartSpec.pipeline_keys`."""
     has_placeholder_values: bool = False
     """Whether a chart got a placeholder for a value that is supplied at deploy time."""
     fleet_reason: str = ""

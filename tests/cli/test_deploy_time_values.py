@@ -92,10 +92,11 @@ def test_key_that_is_not_a_string_loses_no_pod(list_pods, use):
     assert list_pods(files | leave_to_pipeline("extra", "tag")) == ["web", "worker"]
 
 
-@pytest.mark.parametrize("name", ["name: web", "app: a"])
-def test_placeholder_that_a_template_shortens_is_not_rejected(list_pods, name):
+@pytest.mark.parametrize(("name", "length"), [("name: web", 7), ("app: a", 7), ("app: a", -7)])
+def test_placeholder_that_a_template_shortens_is_not_rejected(list_pods, name, length):
     key, value = name.split()
-    template = WEB.replace(name, f'{key} "{value}{{{{ .Values.commit | default "" | trunc 7 }}}}"')
+    commit = f'{{{{ .Values.commit | default "" | trunc {length} }}}}'
+    template = WEB.replace(name, f'{key} "{value}{commit}"')
     files = build_chart(template) | add_worker(".Values.commit")
     assert len(list_pods(files | leave_to_pipeline("commit"))) == 2
 
@@ -107,8 +108,9 @@ def test_placeholder_that_a_template_shortens_is_not_rejected(list_pods, name):
         deployment("web", memory(100), namespace='{{ .Values.extra | default "shop" }}'),
         deployment("web", memory(100), replicas="{{ .Values.extra | default 2 | int }}"),
         deployment("web", '{{ index .Values (.Values.extra | default "small") | toJson }}'),
+        WEB + '      nodeSelector: {pool: "{{ .Values.extra }}"}',
     ],
-    ids=["pod", "namespace", "replicas", "requests"],
+    ids=["pod", "namespace", "replicas", "requests", "node"],
 )
 def test_placeholder_takes_nothing_out_of_the_check(qoslint, repository, template):
     limits = {"limits": [{"type": "Container", "min": {"memory": "200Mi"}}]}
@@ -124,6 +126,14 @@ def test_placeholder_takes_nothing_out_of_the_check(qoslint, repository, templat
 def test_limit_that_the_pipeline_passes_is_not_taken_from_the_template(list_pods):
     resources = memory(300, 200).replace("200Mi", '{{ .Values.limit | default "200Mi" | quote }}')
     assert list_pods(build_chart(deployment("web", resources)) | leave_to_pipeline("limit")) == []
+
+
+@pytest.mark.parametrize(("selector", "status"), [("app: b", 1), ("version: v1", 0)])
+def test_placeholder_in_a_label_excuses_only_a_selector_of_it(repository, gate, selector, status):
+    template = WEB.replace("{labels: {", '{labels: {version: "{{ .Values.tag }}", ')
+    repository.write(build_chart(template) | leave_to_pipeline("tag")).commit()
+    edited = template.replace("matchLabels: {app: a", f"matchLabels: {{{selector}")
+    assert gate(build_chart(edited))[0] == status
 
 
 def test_list_in_the_defaults_is_not_replaced(list_pods):
@@ -201,6 +211,7 @@ def test_locked_values_may_set_a_new_key(repository, gate, files):
         {"monitoring/values-prod.yaml": LOCKED},
         {"values-redis.yaml": LOCKED},
         {"secret.yaml": LOCKED},
+        {"chart/tls-secret.yaml": LOCKED},
         {"chart/values-prod.yaml": LOCKED, "chart/values-dev.yaml": "tier: b"},
         {"chart/values-prod.yaml": LOCKED, **leave_to_pipeline("tag")},
     ],

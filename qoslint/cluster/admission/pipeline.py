@@ -74,8 +74,7 @@ from qoslint.k8s.api.workloads import (
     get_pod_template,
 )
 
-_CUT_PLACEHOLDER = re.compile(r'\$\{[\w.-]*"')
-"""Matches the end of a quoted name or label with what `trunc 7` leaves of `${image.tag}`."""
+_SELECTOR_MISMATCH = "`selector` does not match template `labels`"
 # Most workloads are the same at both revisions of a comparison, and often in several clusters.
 _TOO_LONG = re.compile(r'"(?P<value>[\w.-]+)": must be no more than (?P<limit>\d+)')
 _MAX_CACHED_WORKLOADS = 10_000
@@ -192,12 +191,32 @@ def _is_filled_in_later(rejection: AdmissionRejection, workload: Workload) -> bo
     if has_placeholder(workload.object.name) and workload.object.name in rejection.message:
         return True  # A Job's name is copied to its labels.
     rendered = workload.object.document.source.rendered
-    if rendered and rendered.has_pipeline_keys and _CUT_PLACEHOLDER.search(rejection.message):
+    keys = rendered.pipeline_keys if rendered else ()
+    if keys and _SELECTOR_MISMATCH in rejection.message:
+        return _is_placeholder_selected(workload, rejection.path)
+    if any(_has_part_of_placeholder(rejection.message, key) for key in keys):
         return True
     if _fits_with_shorter_release(rejection, workload):
         return True
     value = get_at_path(workload.object.data, rejection.path)
     return next(find_placeholders(value), None) is not None
+
+
+def _is_placeholder_selected(workload: Workload, labels_path: FieldPath) -> bool:
+    """Return whether a selector has a placeholder, or names a label that has one.
+
+    Any other label, such as one with the image's tag, cannot explain a mismatch.
+    """
+    selector = str(get_field(workload.object.data, "spec", "selector"))
+    labels = as_mapping(get_at_path(workload.object.data, labels_path))
+    selected = [str(value) for name, value in labels.items() if repr(name) in selector]
+    return any("${" in text for text in (selector, *selected))
+
+
+def _has_part_of_placeholder(message: str, key: str) -> bool:
+    """Return whether a message has an end of `${image.tag}`, which `trunc` may have shortened."""
+    start, end = "${" + key[:2], key[-3:] + "}"
+    return start in message or end in message
 
 
 def _fits_with_shorter_release(rejection: AdmissionRejection, workload: Workload) -> bool:

@@ -45,6 +45,7 @@ from qoslint.source.path_roles import SAMPLE_ROLES, find_directory_role, find_ex
 from qoslint.source.paths import find_enclosing, iter_parents
 from qoslint.source.recorder import Recorder
 
+_OWN_VALUES_FILE = re.compile(r"(?:values|secrets?)(?:[-._][^/]+)?\.ya?ml")
 _VALUES_DIRECTORY = re.compile(
     r"(?:helm[-_])?(?:values?(?:[-_]files|\.d)?|vars|overrides|envs?|env\.d|environments?|stages)"
 )
@@ -103,7 +104,7 @@ class ChartMatcher:
             return None
         [chart] = charts
         variant, is_conventional = _find_variant(relative, posixpath.basename(chart))
-        if posixpath.dirname(path) == chart and YAML_SUFFIX.search(path):
+        if chart == home and _OWN_VALUES_FILE.fullmatch(relative):
             return ValuesFile(path, variant, chart)
         # `monitoring/values-prod.yaml` may be for a remote chart.
         is_named = bool(self._find_named_charts(charts, relative))

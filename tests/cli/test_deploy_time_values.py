@@ -136,6 +136,12 @@ def test_placeholder_in_a_label_excuses_only_a_selector_of_it(repository, gate, 
     assert gate(build_chart(edited))[0] == status
 
 
+@pytest.mark.parametrize("config", [{}, leave_to_pipeline("tag")], ids=["unlisted", "listed"])
+def test_missing_value_in_a_label_has_one_verdict_with_and_without_set(list_pods, config):
+    template = WEB.replace("{labels: {app: a", '{labels: {v: "{{ required "tag" .Values.tag }}"')
+    assert list_pods(build_chart(template) | config) == ["web"]
+
+
 def test_list_in_the_defaults_is_not_replaced(list_pods):
     template = "{{ range .Values.apps }}\n" + deployment("{{ .name }}", memory(100)) + "{{ end }}"
     files = build_chart(template, "apps: [{name: a}, {name: b}]")

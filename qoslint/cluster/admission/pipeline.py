@@ -191,11 +191,10 @@ def _is_filled_in_later(rejection: AdmissionRejection, workload: Workload) -> bo
     if has_placeholder(workload.object.name) and workload.object.name in rejection.message:
         return True  # A Job's name is copied to its labels.
     rendered = workload.object.document.source.rendered
-    keys = rendered.pipeline_keys if rendered else ()
-    if keys and _SELECTOR_MISMATCH in rejection.message:
-        return _is_placeholder_selected(workload, rejection.path)
+    keys = rendered.optional_keys if rendered else ()
     if any(_has_part_of_placeholder(rejection.message, key) for key in keys):
-        return True
+        is_mismatch = _SELECTOR_MISMATCH in rejection.message
+        return not is_mismatch or _is_placeholder_selected(workload, rejection.path)
     if _fits_with_shorter_release(rejection, workload):
         return True
     value = get_at_path(workload.object.data, rejection.path)

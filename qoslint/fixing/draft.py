@@ -14,6 +14,7 @@ from qoslint.core.errors import UsageError
 from qoslint.core.findings import Finding
 from qoslint.core.span import walk_fields
 from qoslint.engine.fixes import apply_fixes
+from qoslint.engine.kinds import Extent
 from qoslint.fixing.project_sizes import ProjectSizes
 from qoslint.fixing.resizing.bounds import SizeBounds
 from qoslint.fixing.resizing.patches import PatchWriter
@@ -111,7 +112,8 @@ class _Draft:
         self._renders = SharedRenders()
         self._last_trial: tuple[Mapping[str, bytes], ProjectState] | None = None
         self.editable = PathSet.from_paths(run_spec.selection.paths)
-        if run_spec.selection.cluster:  # An edit of a shared file reaches the other clusters too.
+        # An edit of a shared file reaches the other clusters too, so they must be loaded.
+        if run_spec.selection.cluster and run_spec.find_extent() is not Extent.PROJECT:
             everywhere = replace(run_spec, selection=replace(run_spec.selection, cluster=""))
             self._keep_loaded(load_run(everywhere, self._renders))
         self._check()

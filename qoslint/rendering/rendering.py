@@ -352,8 +352,9 @@ class _ChartOutcome(NamedTuple):
         if output.errors or not keys:
             return self.result
         notice = Notice(
-            f"The chart is checked without {join_truncated(keys)}, because with a made-up value it "
-            "fails or has less to check. Write an example under `set` in .qoslint.yaml.",
+            f"The chart is checked without {join_truncated(keys)}, because a made-up value breaks "
+            "the chart or could misrepresent its pods. Write an example under `set` in "
+            ".qoslint.yaml.",
             posixpath.join(chart.directory, "Chart.yaml"),
         )
         output = output._replace(assumptions=(*output.assumptions, notice))

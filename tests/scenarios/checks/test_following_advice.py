@@ -72,6 +72,7 @@ LARGE_VOLUME = app(
     "volumeMounts: [{name: spool, mountPath: /spool}],",
     spec="volumes: [{name: spool, emptyDir: {sizeLimit: 20Gi}}]",
 )
+ZERO_STORAGE = app("{requests: {memory: 1Gi}, limits: {ephemeral-storage: 0Mi}}")
 MESHED = "annotations: {linkerd.io/inject: enabled}"
 NODES = 'nodes: [{name: small, capacity: {cpu: "4", memory: 16Gi}}]'
 PROXY = "config.linkerd.io/proxy"
@@ -562,6 +563,30 @@ CASES = [
         r"lower sizeLimit below 2Gi",
         ("20Gi", "1Gi"),
         "Burstable app 0/0 1Gi/0",
+    ),
+    Case(
+        "QOS416",
+        ZERO_STORAGE,
+        "Remove each ephemeral-storage limit of 0",
+        ("ephemeral-storage: 0Mi", ""),
+        "Burstable app 0/0 1Gi/0",
+    ),
+    Case(
+        "QOS416",
+        ZERO_STORAGE,
+        "give every container a request, and a limit",
+        (r"(}, limits.*)0Mi", ", ephemeral-storage: 1Gi}, limits: {ephemeral-storage: 2Gi"),
+        "Burstable app 0/0 1Gi/0",
+    ),
+    Case(
+        "QOS416",
+        web_deployment(
+            container("app", "{requests: {memory: 1Gi, ephemeral-storage: 10Gi}}"),
+            container("proxy", "{limits: {memory: 64Mi, ephemeral-storage: 50Mi}}"),
+        ),
+        r"set limits\.(\S+) for container 'app' \(which requests (\d+)Gi\)\.",
+        ("10Gi}", r"10Gi}, limits: {\1: \2.5Gi}"),
+        "Burstable app 0/0 1Gi/0 proxy 0/0 64Mi/64Mi",
     ),
     Case(
         "QOS504",

@@ -156,7 +156,31 @@ def _parse_response(line: dict[str, object]) -> HelmResponse:
     elapsed = seconds if isinstance(seconds, float) else 0
     if not isinstance(templates, dict) or not isinstance(crds, dict):
         return HelmResponse({}, str(line.get("error")), seconds=elapsed, cacheable=True)
-    return HelmResponse(templates | crds, seconds=elapsed)
+    trimmed = {name: _trim_documents(text) for name, text in templates.items()}
+    return HelmResponse(trimmed | crds, seconds=elapsed)
+
+
+_DOCUMENT_SEPARATOR = re.compile(r"\n---([^\S\n]*\n\s*|)")
+
+
+def _trim_documents(text: str) -> str:
+    """Remove the whitespace at the start and around each `---`, but keep the line numbers.
+
+    The helm program trims it (releaseutil SplitManifests, v4.2.0), but the SDK's render does not.
+    """
+    content = text.lstrip()
+    # The added line break lets the pattern match on the first line.
+    *parts, last = _DOCUMENT_SEPARATOR.split(f"\n{content}")
+    pieces = [_keep_line_breaks(text.removesuffix(content))]
+    for document, after_marker in zip(parts[::2], parts[1::2], strict=True):
+        body = document.rstrip()
+        before_marker = document.removeprefix(body)
+        pieces += [body, _keep_line_breaks(before_marker), "\n---", _keep_line_breaks(after_marker)]
+    return "".join([*pieces, last]).removeprefix("\n")
+
+
+def _keep_line_breaks(whitespace: str) -> str:
+    return "\n" * whitespace.count("\n")
 
 
 _SURROGATE_PAIR = re.compile(r"\\\\|(\\ud[89ab]..\\ud[c-f]..)")

@@ -1,0 +1,79 @@
+"""The embedded Helm trims the documents of a template as Helm 3 and 4 do."""
+
+from pathlib import Path
+from textwrap import indent
+
+import pytest
+
+from qoslint.renderers.helm.rendering import render_charts
+from qoslint.renderers.records import ChartSpec
+from tests.renderers.conftest import find_helm_binaries, write_files
+
+pytestmark = pytest.mark.slow
+
+CHART = {"web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}"}
+OTHER = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n"
+POD = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: web}
+spec:
+  containers:
+    - name: web
+      image: web
+      resources:
+        requests: {memory: 512m}
+"""
+TEMPLATES = {
+    "space": f" {POD}",
+    "tab": f"\t{POD}",
+    "indented condition": "  {{ if true -}}\n" + POD + "{{ end }}",
+    "space after a marker": f"{OTHER}--- \n\n {POD}",
+    "condition after a marker": OTHER + "---\n  {{ if true -}}\n" + POD + "{{ end }}",
+    "indented first marker": f"\n  ---\n {POD}",
+    "tab before a marker": f"{POD}\t\n---\n{OTHER}",
+    "CRLF": f"{OTHER}---\n {POD}".replace("\n", "\r\n"),
+    "indented below a comment": "# a\n" + indent(POD, "  "),
+    "indented below a marker's comment": "--- # a\n" + indent(POD, "  "),
+    "indented below two markers": "---\n---\n" + indent(POD, "  "),
+}
+
+
+@pytest.fixture(
+    params=[None, *find_helm_binaries()], ids=lambda helm: helm.version if helm else "embedded"
+)
+def check_template(request, repository, monkeypatch):
+    """Return a function that checks a chart with one template, for each Helm."""
+    if request.param:
+        program = Path(request.param.command[0]).resolve()
+        monkeypatch.setenv("QOSLINT_RENDERER_PATH", str(program.parent))
+    config = "renderer: path" if request.param else "renderer: embedded"
+    repository.write(CHART | {".qoslint.yaml": config})
+
+    def check(template):
+        write_files(repository.root, {"web/templates/pod.yaml": template})
+        return repository.check().findings
+
+    return check
+
+
+@pytest.mark.parametrize("template", TEMPLATES.values(), ids=TEMPLATES.keys())
+def test_pod_is_checked_at_the_line_of_its_template(check_template, template):
+    (finding,) = check_template(template)
+    assert finding.rule == "QOS701"
+    assert "512m" in template.split("\n")[finding.location.span.start.line - 1]
+
+
+def test_document_that_is_indented_as_a_whole_fails(check_template):
+    assert [item.rule for item in check_template(indent(POD, "  "))] == ["QOS901"]
+
+
+def test_line_numbers_block_scalars_and_crd_files_stay(tmp_path, embedded_helm):
+    scalar = "a: |\n  ---\n   b\n"
+    text = f" \n {scalar} \n---\n \n c: d\n"
+    write_files(tmp_path, CHART | {"web/templates/a.yaml": text, "web/crds/a.yaml": text})
+    [rendered] = render_charts(tmp_path, [ChartSpec("web", "r", "n", "1.36")], embedded_helm)
+    assert {item.file: item.text for item in rendered.templates} == {
+        "web/crds/a.yaml": text,
+        "web/templates/a.yaml": f"\n{scalar}\n---\n\nc: d\n",
+    }

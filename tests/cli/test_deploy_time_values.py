@@ -136,6 +136,14 @@ def test_placeholder_in_a_label_excuses_only_a_selector_of_it(repository, gate, 
     assert gate(build_chart(edited))[0] == status
 
 
+def test_key_of_the_pipeline_does_not_excuse_an_unrelated_rejection(repository, gate):
+    files = build_chart() | add_worker(".Values.tag") | leave_to_pipeline("tag")
+    repository.write(files).commit()
+    status, output = gate(build_chart(WEB.replace("name: web", "name: Web_1")))
+    assert status == 1
+    assert "QOS213" in output
+
+
 @pytest.mark.parametrize("config", [{}, leave_to_pipeline("tag")], ids=["unlisted", "listed"])
 def test_missing_value_in_a_label_has_one_verdict_with_and_without_set(list_pods, config):
     template = WEB.replace("{labels: {app: a", '{labels: {v: "{{ required "tag" .Values.tag }}"')

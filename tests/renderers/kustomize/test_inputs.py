@@ -226,3 +226,19 @@ def test_further_spellings_of_a_generator_file_add_no_reads_to_a_build():
         return read.call_count
 
     assert count_reads(50) == count_reads(1)
+
+
+def test_plugin_file_is_verified_for_each_directory_that_uses_it():
+    """The same relative path stays in the repository from `apps/web`, but not from `db`."""
+    files = {
+        "kustomization.yaml": "resources: [apps/web, db]",
+        "apps/web/kustomization.yaml": "generators: [../../secret.yaml]",
+        "db/kustomization.yaml": "generators: [../secret.yaml]",
+        "secret.yaml": GENERATOR.replace("token", "../../token"),
+        "token": "a",
+    }
+    inputs = collect_build_inputs("", KustomizationLoader(files.get))
+    assert "token" in inputs.files
+    (error,) = inputs.errors
+    assert error.file == "db/kustomization.yaml"
+    assert "outside" in str(error)

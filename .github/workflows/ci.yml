@@ -74,8 +74,11 @@ jobs:
       - name: Check an example with errors
         id: example
         uses: ./ # zizmor: ignore[self-repository] tests the checked-out Action
+        env:
+          QOSLINT_RENDERER_PATH: "" # Hide the runner's Helm, so that the Action downloads one.
         with:
           paths: examples/shop
+          args: --require-complete # Fail if that download fails.
           since: none
           fail-on: never
           sarif: "false"

@@ -39,7 +39,7 @@ def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
         yield Problem(
             _locate_limit(workload, largest),
             f"{OBJECT} is evicted as soon as it uses any disk space, because the "
-            f"{EPHEMERAL_STORAGE} limit of {names} is 0.",
+            f"{EPHEMERAL_STORAGE} limit is 0 for {names}.",
             help=f"Remove each {EPHEMERAL_STORAGE} limit of 0. To cap the pod's disk usage "
             "instead, give every container a request, and a limit above its peak usage.",
         )
@@ -50,8 +50,8 @@ def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
             f"{limit}, because a limit is set only for {names}.",
             # Raising the existing limit would also raise a request that defaults to it.
             help=f"Also set limits.{EPHEMERAL_STORAGE} for {_describe_unlimited_requests(pod)}. "
-            "Choose a limit above both the request and the peak disk usage, including logs and "
-            "emptyDir volumes.",
+            "Choose a limit above both the request and the peak disk usage. Together, the limits "
+            "must cover all containers, their logs and the sizeLimit of each emptyDir on disk.",
         )
 
 

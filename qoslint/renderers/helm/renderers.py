@@ -161,6 +161,7 @@ def _parse_response(line: dict[str, object]) -> HelmResponse:
 
 
 _DOCUMENT_SEPARATOR = re.compile(r"\n---([^\S\n]*\n\s*|)")
+"""A marker and the whitespace after it. The group is empty if the marker's line has more text."""
 
 
 def _trim_documents(text: str) -> str:

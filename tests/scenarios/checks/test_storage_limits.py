@@ -37,11 +37,11 @@ VAULT = """annotations: {vault.hashicorp.com/agent-inject: "true",
 @pytest.mark.parametrize(
     ("manifest", "line", "words"),
     [
-        (web_deployment(APP, ZERO), "name: zero", "limit of container 'zero' is 0"),
+        (web_deployment(APP, ZERO), "name: zero", "limit is 0 for container 'zero'"),
         (web_deployment(APP, PROXY), "name: proxy", "requests 10290Mi of ephemeral-storage"),
         (web_deployment(APP, ZERO, PROXY), "name: proxy", "evicted above 50Mi"),
         (web_deployment(APP, spec=f"initContainers: [{PROXY}]"), "50Mi", "init container 'proxy'"),
-        (web_deployment(sized("app")) + default_limit(0), "default:", "container 'app' is 0"),
+        (web_deployment(sized("app")) + default_limit(0), "default:", "0 for container 'app'"),
         (web_deployment(APP, metadata=VAULT), "limits-ephemeral", "container 'vault-agent'"),
     ],
     ids=["zero", "proxy", "largest", "init", "LimitRange", "annotation"],

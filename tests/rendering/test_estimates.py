@@ -96,14 +96,16 @@ COMPUTED = {
     "kind-part": build_chart(SERVICE.replace("Service", 'Limit{{ "Range" }}')),
     "kind-key": build_chart(SERVICE.replace("kind:", '{{ print "ki" "nd" }}:')),
     "encoded": build_chart(SERVICE.replace("kind: Service", '{{ b64dec "a2luZDogQQ==" }}')),
+    # Helm accepts a document that is indented as a whole only if a comment precedes it.
     "dict": build_chart(
+        "# a\n"
         '{{ dict "apiVersion" "v1" "kind" "A" "metadata" (dict "name" "a") | toYaml | nindent 2 }}'
     ),
     "tpl": build_chart(
         "{{ tpl .Values.extra . }}", {"extra": LIMITS.replace("shop", '{{ print "sh" "op" }}')}
     ),
-    "values": build_chart("{{ .Values.extra | nindent 2 }}", {"extra": LIMITS}),
-    "files": build_chart('{{ .Files.Get "a.txt" | nindent 2 }}') | {"a.txt": LIMITS},
+    "values": build_chart("# a\n{{ .Values.extra | nindent 2 }}", {"extra": LIMITS}),
+    "files": build_chart('# a\n{{ .Files.Get "a.txt" | nindent 2 }}') | {"a.txt": LIMITS},
     "disguised-files": build_chart(
         SERVICE + '  {{- (pluck (print "Fi" "les") . | first).Get "a.txt" | nindent 2 }}'
     )

@@ -314,6 +314,21 @@ def test_values_and_versions_are_located_in_patches_generators_and_parameters(pr
     assert line == "chart: {spec: {version: 2.0.0}}"
 
 
+@pytest.mark.parametrize("is_literal", [False, True])
+def test_pod_with_a_gpu_needs_a_patch_only_if_the_chart_has_no_value(project, server, is_literal):
+    resources = "{limits: {nvidia.com/gpu: 1}}"
+    files = chart_files(resources=resources)
+    if is_literal:
+        files["web/templates/pod.yaml"] = pod("web", resources)
+    server.add_chart("web", "1.0.0", pack(files))
+    project.write({"a.yaml": application(server.url, "1.0.0", "chart: web")})
+
+    [finding] = project.run_json("check", "--fetch", "--select=QOS104")["findings"]
+
+    assert "nvidia.com/gpu" not in finding["help"]
+    assert ("patch the rendered manifest" in finding["help"]) == is_literal
+
+
 def test_missing_resources_name_their_key_and_no_output_shows_a_mount(project, server):
     server.add_chart("web", "1.0.0", chart())
     project.write({"a.yaml": application(server.url, "1.0.0", "chart: web")})

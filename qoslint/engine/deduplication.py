@@ -27,10 +27,12 @@ from qoslint.core.findings import (
     describe_values_keys,
 )
 from qoslint.core.span import FieldPath, Span, format_field_path, get_at_path
+from qoslint.core.text import join_with_and
 from qoslint.engine.advice import get_list_order
 from qoslint.engine.fixes import compute_fixes
 from qoslint.engine.locations import find_container_path
 from qoslint.engine.runner import Violation
+from qoslint.source.annotated_yaml import format_flow_value
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex
 
@@ -117,6 +119,7 @@ def _build_finding(
     items: Sequence[Violation], fix: tuple[Replacement, ...], documents: DocumentIndex
 ) -> Finding:
     first = pick_primary(items)
+    to_keep = _describe_inherited([first, *items])
     affected_objects = [item.affected for item in items]
     labels = (affected.label for affected in affected_objects if not affected.is_cluster)
     # A partial fix would leave the finding in place. But a helmfile is also checked as written,
@@ -144,10 +147,10 @@ def _build_finding(
         edits=edits,
         is_resizable=first.size is not None and first.size.is_change,
         group_key=first.group_key,
-        help=_format_help(first, _describe_what_to_set(first)),
+        help=_format_help(first, _describe_what_to_set(first), to_keep),
         occurrences=tuple(dict.fromkeys(build_finding_key(item, documents) for item in items)),
         targets=_list_targets(items, documents),
-        values_keys=first.values_keys,
+        values_keys=first.named_keys,
         details=first.details,
         listing=Listing(
             order=get_group_order(items),
@@ -155,7 +158,7 @@ def _build_finding(
             is_traced=not first.untraced,
             is_missing_request=first.rule.page.advice == "sizing",
         ),
-        wording=_build_wording(first),
+        wording=_build_wording(first, to_keep),
         gaps=frozenset(gap for item in items for gap in item.gaps),
     )
 
@@ -165,7 +168,7 @@ def _is_rendered(item: Violation, documents: DocumentIndex) -> bool:
     return document is not None and document.source.rendered is not None
 
 
-def _build_wording(violation: Violation) -> Wording:
+def _build_wording(violation: Violation, amounts_to_keep: str) -> Wording:
     label = violation.affected.label
     return Wording(
         template=violation.template,
@@ -175,6 +178,7 @@ def _build_wording(violation: Violation) -> Wording:
         entry_text=violation.entry_text,
         advice=_format_help(violation),
         field_to_set=_find_field_to_set(violation),
+        amounts_to_keep=amounts_to_keep,
     )
 
 
@@ -190,12 +194,25 @@ def _find_field_to_set(violation: Violation) -> str:
 def _describe_what_to_set(violation: Violation) -> str:
     if field := _find_field_to_set(violation):
         return f"The field to set is `{field}`."
-    return describe_values_keys(violation.location, violation.values_keys)
+    return describe_values_keys(violation.location, violation.named_keys)
 
 
-def _format_help(violation: Violation, to_set: str = "") -> str:
+def _describe_inherited(items: Iterable[Violation]) -> str:
+    """Warn that setting one amount may drop the others, and list those as YAML to paste."""
+    sentences: dict[FieldPath, str] = {}
+    for block, amounts in chain.from_iterable(item.inherited.items() for item in items):
+        fields = join_with_and(f"`{key}: {format_flow_value(amounts[key])}`" for key in amounts)
+        sentences.setdefault(block, f"For `{format_field_path(block)}`, they are now {fields}.")
+    warning = (
+        "The chart may drop its preset or fallback once you set one request or limit, so write all "
+        "of them."
+    )
+    return " ".join([warning, *sentences.values()]) if sentences else ""
+
+
+def _format_help(violation: Violation, *to_set: str) -> str:
     advice = violation.help.replace(OBJECT, violation.affected.label)
-    if additions := [text for text in (to_set, violation.verdict.explanation) if text]:
+    if additions := [text for text in (*to_set, violation.verdict.explanation) if text]:
         return " ".join([advice or violation.rule.describe().help, *additions])
     return advice
 

@@ -23,7 +23,7 @@ from qoslint.analysis.side_effects import find_side_effects
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.core.fields import as_list, as_mapping, get_str
-from qoslint.core.findings import FieldRef, Location
+from qoslint.core.findings import FieldRef, Location, ObjectId
 from qoslint.core.grouping import group_by
 from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
@@ -122,6 +122,7 @@ def locate_advice(
     advice = []
     for pod in located["pods"]:
         for edit_set in index_edit_sets(pod).values():
+            advisor.keep_inherited(edit_set, edits)
             own = [edits[id(json)] for json in list_edits_to_make(edit_set) if id(json) in edits]
             advice.append((edit_set, own))
     for batch in _list_batches([edit for _, own in advice for edit in own]):
@@ -172,6 +173,37 @@ class _Advisor:
             if edit.candidates != [default]:
                 edit.candidates.append(default)  # It remains if no place has an effect.
             self._move_to_next(edit)
+
+    def keep_inherited(self, edit_set: EditSetJson, edits: Mapping[int, _Edit]) -> None:
+        """Repeat only the amounts of a preset or fallback, beside the change that ends it."""
+        unchanged, edit_set["unchanged"] = edit_set["unchanged"], []
+        own = [edits[id(json)] for json in (*edit_set["changes"], *unchanged) if id(json) in edits]
+        leaders: dict[tuple[ObjectId, FieldPath], _Edit] = {}
+        for edit in own:
+            is_change = edit.json in edit_set["changes"]
+            if is_change and edit.location.inherited and edit.json["helmValue"]:
+                leaders.setdefault((edit.ref.object, edit.ref.path[:-2]), edit)
+        for edit in own:
+            leader = leaders.get((edit.ref.object, edit.ref.path[:-2]))
+            if leader and get_at_path(leader.location.inherited, edit.ref.path[-2:]):
+                self._move_beside(edit, leader)
+                if edit.json not in edit_set["changes"]:
+                    edit_set["unchanged"].append(edit.json)
+
+    def _move_beside(self, edit: _Edit, leader: _Edit) -> None:
+        """Send an edit to the block of Helm values that `leader` writes."""
+        amount = edit.ref.path[-2:]
+        key = *leader.location.values_key[:-2], *amount
+        edit.location = replace(leader.location, values_key=key)
+        edit.original["at"] = serialize_location(edit.location)
+        places, edit.candidates = [leader.place, *leader.candidates], []
+        for place in places:
+            if isinstance(place, PatchField):
+                edit.candidates.append(replace(place, path=(*place.path[:-2], *amount)))
+            else:
+                block = place and place.path and replace(place, path=place.path[:-2])
+                edit.candidates.append(self._files.descend(block, amount) if block else None)
+        self._move_to_next(edit)
 
     def _find_helmfile_values(self, edit: _Edit, places: list[Destination]) -> list[SourceField]:
         """Return a new item in the `values` of a helmfile release, to spare shared defaults."""
@@ -243,10 +275,9 @@ class _Advisor:
                 edit.json["patch"] = {"file": place.file, "line": start.line}
         if location.values_key:
             file = place.file if place and keys else None
-            if is_computed:
-                location = replace(location, exact=True)  # The line does set the value.
-                file = file if place else location.file
-            edit.json["helmValue"] = describe_helm_value(location, keys, file, self._state)
+            if is_computed and not place:
+                file = location.file
+            edit.json["helmValue"] = describe_helm_value(location, keys, file)
 
     def _point_at(self, edit: _Edit, place: SourceField) -> None:
         while place.path and self._files.get_value(place) is None:

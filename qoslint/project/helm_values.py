@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from functools import lru_cache
 
 from qoslint.core.fields import get_str
 from qoslint.core.findings import FieldRef, Location
@@ -13,17 +12,14 @@ from qoslint.project.state import ProjectState
 from qoslint.renderers.helm.values import parse_parameter_path
 from qoslint.rendering.field_sources import FieldSources, get_document_target
 from qoslint.reports.common.documents import HelmValueJson
-from qoslint.source.document import Document, LocationQuery, parse_if_text
+from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.fields import SourceFiles
-from qoslint.source.encoding import read_text
 from qoslint.source.locations import locate_queries, locate_refs
 from qoslint.source.paths import PathSet
 
-_parse_values = lru_cache(maxsize=8)(parse_if_text)
-
 
 def describe_helm_value(
-    location: Location, keys: FieldPath | None, file: str | None, state: ProjectState
+    location: Location, keys: FieldPath | None, file: str | None
 ) -> HelmValueJson:
     """Describe the Helm value of a located field, as it is to be written at `keys` of `file`.
 
@@ -32,16 +28,9 @@ def describe_helm_value(
     """
     key, keys = location.values_key, keys or location.values_key
     is_in_deployer = keys[0] == "spec" and keys[-len(key) :] == key
-    is_set = location.exact and location.file == file
-    if not is_set:
-        # The defaults of a remote chart are in its mount.
-        tree = state.loader.tree.with_mounts(state.loader.fetcher.mounts.open)
-        values = _parse_values(read_text(tree, location.remote_file or location.file))
-        is_set = get_at_path(values, key) is not None
     return {
         "key": format_field_path(keys),
         "name": format_field_path(key if is_in_deployer else keys),
-        "isSet": is_set,
         "file": file,
     }
 

@@ -202,15 +202,17 @@ def _translate_query(query: LocationQuery, name: str, result: RenderResult) -> L
 
 def _encode_location(location: Location) -> object:
     (start, end) = location.span
-    return [location.file, *start, *end, location.exact, location.values_key, location.cause]
+    helm = location.values_key, location.cause, location.inherited
+    return [location.file, *start, *end, location.exact, *helm]
 
 
 def _decode_location(data: CachedJson) -> Location:
-    file, line, column, end_line, end_column, exact, values_key, cause = data
+    file, line, column, end_line, end_column, exact, values_key, cause, inherited = data
     return Location(
         file,
         Span(Position(line, column), Position(end_line, end_column)),
         exact,
         values_key=tuple(values_key),
         cause=cause,
+        inherited=inherited,
     )

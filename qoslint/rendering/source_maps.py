@@ -14,6 +14,7 @@ from qoslint.core.grouping import group_by
 from qoslint.core.parallel import map_parallel
 from qoslint.core.span import FILE_START, FieldPath, get_at_path, get_line_span, walk_fields
 from qoslint.gitops.flux.variable_uses import mask_variables, read_unsubstituted
+from qoslint.renderers.helm.resource_settings import is_resources_key
 from qoslint.renderers.helm.sourcemap.locations import HelmFieldOrigin, trace_charts
 from qoslint.renderers.helm.sourcemap.sentinel_renders import RenderedRelease
 from qoslint.renderers.helm.sourcemap.template_lines import guess_template_span
@@ -160,9 +161,12 @@ class ChartSourceMap:
             location = outer[step] if isinstance(step, LocationQuery) else step
             # The key of a parent chart takes precedence, because the parent sets the value.
             key = location.values_key or origin.key or ()
+            is_block = key[-2:] == (origin.key or ())[-2:] or is_resources_key(key)
+            inherited = location.inherited or (origin.location.inherited if is_block else {})
             if location.remote_file:  # The line of the reference must not be cached.
                 location = Location(location.remote_file, FILE_START, exact=False)
-            yield replace(location, values_key=key, cause=origin.location.cause)
+            cause = origin.location.cause
+            yield replace(location, values_key=key, cause=cause, inherited=inherited)
 
     def _follow_origin(
         self, release: RenderedRelease, origin: HelmFieldOrigin
@@ -422,4 +426,4 @@ def move_to_release_values(
     if location.cause or not (location.values_key and is_unset and is_in_chart):
         return location
     _, in_values = locate_key_in_layers(release.spec.layers, location.values_key, field.part)
-    return replace(in_values, values_key=location.values_key)
+    return replace(in_values, values_key=location.values_key, inherited=location.inherited)

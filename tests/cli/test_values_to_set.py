@@ -87,7 +87,7 @@ def list_named_values(finding):
             {"server": with_limit("ephemeral-storage", "0Mi")},
             [STORAGE_LIMIT_KEY % "server"],
         ),
-        ("QOS104", {"server": with_limit("nvidia.com/gpu", 1)}, []),
+        ("QOS104", {"server": with_limit("nvidia.com/gpu", 1)}, ["store.server.resources"]),
         ("QOS505", {"server": STORAGE_REQUEST, "cache": {"medium": "Memory"}}, []),
         (
             "QOS505",

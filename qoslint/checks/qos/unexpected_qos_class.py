@@ -12,11 +12,11 @@ from qoslint.analysis.expectations.evaluation import (
 from qoslint.analysis.expectations.qos_and_priority import find_qos_mismatch
 from qoslint.cluster.assembly.expectations import ExpectQos
 from qoslint.core.errors import find_closest_match
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import OBJECT, FieldRef, Problem, QOSClass, Severity, WorkloadView
 
 _CLASSES = {qos.lower(): qos for qos in QOSClass}
 _MAX_VALUE_LENGTH = 40
-# Ask for all four amounts: setting only some can replace a chart's preset, and drop the rest.
 _GUARANTEED_HELP = (
     "Give each listed container CPU and memory limits, and raise its requests to them. Set a "
     "missing limit well above the measured peak. Or update the expectation."
@@ -42,7 +42,9 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         message += describe_origin(item)
         severity = None if mismatch.proven else Severity.NOTE
         advice = _GUARANTEED_HELP if mismatch.proven and value == QOSClass.GUARANTEED else ""
-        problem = Problem(ref, message, mismatch.related, severity, help=advice)
+        problem = BuiltinProblem(
+            ref, message, mismatch.related, severity, help=advice, is_fixed_in_block=True
+        )
         yield point_at_setting(problem, workload.evaluated, item, mismatch.path)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from qoslint.cluster.admission.assumptions import lacks_main_request
+from qoslint.core.findings import BuiltinProblem
 from qoslint.plugin import Problem, RejectionReason, WorkloadView
 
 
@@ -19,4 +20,5 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
         # With only CPU amounts, the pod would be admitted and then evicted first.
         if "memory" not in rejection.missing_resources and lacks_main_request(workload.evaluated):
             fix += " Also give each container a memory request."
-        yield replace(workload.report_rejection(rejection), help=fix)
+        problem = BuiltinProblem.from_problem(workload.report_rejection(rejection))
+        yield replace(problem, help=fix, is_fixed_in_block=True)

@@ -249,6 +249,7 @@ def _build_entries(entries: Iterable[_Alike]) -> Iterator[GroupEntry]:
             sentences = [f"The same applies to {objects}{clusters}.", keys]
         else:
             sentences = [finding.message, keys, describe_other_objects(finding)]
+        sentences += dict.fromkeys(_get_wording(item).amounts_to_keep for item in alike)
         sentences.append(describe_causing_edit(finding))
         previous_problem = problem
         yield GroupEntry(finding.location, sanitize_text(join_sentences(*filter(None, sentences))))

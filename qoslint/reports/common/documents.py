@@ -53,8 +53,6 @@ class HelmValueJson(TypedDict):
     key: str
     name: str
     """The key as it is written among the values: without a prefix such as `spec.values`."""
-    isSet: bool
-    """Whether the user's values or the chart's defaults already set it."""
     file: str | None
     """None if no file can set it. The key is then relative to the values of the chart."""
 

@@ -85,10 +85,11 @@ class CostJson(TypedDict):
 
 
 class EditSetJson(TypedDict):
-    """Edits to apply together, and the other rendered resources of the same containers."""
+    """Edits to apply together, and the amounts to repeat so that the containers keep them."""
 
     changes: list[EditJson]
     unchanged: list[EditJson]
+    """The other amounts from a chart's preset or fallback, which the edits may switch off."""
     defaults: list[EditJson]
     """The operator's other defaults for those containers, which the edits may switch off."""
     sharers: list[SharerJson]
@@ -157,24 +158,9 @@ def serialize_edit_set(
     }
 
 
-def list_presets(edit_set: EditSetJson) -> list[EditJson]:
-    """Return the amounts that no values set. They are from a preset, which an edit switches off."""
-    changed = {(edit["container"], _get_file(edit)) for edit in edit_set["changes"]}
-    presets = []
-    for edit in edit_set["unchanged"]:
-        is_preset = edit["helmValue"] and not edit["helmValue"]["isSet"]
-        if is_preset and (edit["container"], _get_file(edit)) in changed:
-            presets.append(edit)
-    return presets
-
-
 def list_edits_to_make(edit_set: EditSetJson) -> list[EditJson]:
     """Return the changes, and the amounts that must be repeated to keep them."""
-    return [*edit_set["changes"], *list_presets(edit_set), *edit_set["defaults"]]
-
-
-def _get_file(edit: EditJson) -> str | None:
-    return edit["helmValue"]["file"] if edit["helmValue"] else edit["at"]["file"]
+    return [*edit_set["changes"], *edit_set["unchanged"], *edit_set["defaults"]]
 
 
 def _restore_spelling(edit: TemplateEdit, workload: Workload) -> str | None:

@@ -16,7 +16,8 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import cache
 
-from qoslint.core.fields import as_list
+from qoslint.core.fields import as_list, as_mapping
+from qoslint.core.findings import InheritedAmounts
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.renderers.helm.resource_settings import is_priority_key, is_resources_key
 from qoslint.renderers.helm.sourcemap import sentinels
@@ -44,6 +45,7 @@ class FieldSearch:
         """The sentinel's key or, if the field is a mapping, the corresponding parent."""
         self.is_guessed = False
         """Whether the key was matched by value alone, because the budget ran out."""
+        self.inherited: InheritedAmounts = {}
 
     @property
     def is_scalar(self) -> bool:
@@ -72,11 +74,38 @@ class FieldSearch:
     def read_render(self, sentinel_render: SentinelRender, objects: Sequence[object]) -> None:
         """Keep the best sentinel in a render's version of the field, whose text has `objects`."""
         original = self.query.data
-        changed = _follow_path(original, _find_matching_object(original, objects), self.query.path)
+        obj = _find_matching_object(original, objects)
+        changed = _follow_path(original, obj, self.query.path)
         for token in sentinels.find_tokens(changed) & sentinel_render.sentinels.keys():
             sentinel = sentinel_render.sentinels[token]
             if self.sentinel is None or self._rank(sentinel) < self._rank(self.sentinel):
                 self.sentinel, self.key = sentinel, _strip_inner_steps(sentinel.key, changed)
+                self.inherited = self._find_inherited(sentinel.key, sentinel_render, obj)
+
+    def _find_inherited(
+        self, amount_key: FieldPath, sentinel_render: SentinelRender, obj: object
+    ) -> InheritedAmounts:
+        """Return the amounts that the container has although their values are empty.
+
+        Many charts use a preset or fallback only while `resources`, or its `limits`, is empty.
+        An amount is left out if `obj`, the render with sentinels, still gets it from elsewhere.
+        """
+        block, merged = amount_key[:-2], self._loaded.merged
+        data, path = self.query.data, self.query.path
+        owner = path if self.key == block else path[:-2]
+        is_empty_amount = path[-2:] == amount_key[-2:] and not get_at_path(merged, amount_key[:-1])
+        if not block or not (self.key == block or is_empty_amount):
+            return {}
+        written = {item.key: item.value for item in sentinel_render.sentinels.values()}
+        inherited: dict[str, dict[str, str]] = {}
+        for section in ("requests", "limits"):
+            if get_at_path(merged, (*block, section)):
+                continue
+            for name, value in as_mapping(_follow_path(data, data, (*owner, section))).items():
+                new = _follow_path(data, obj, (*owner, section, name))
+                if value is not None and new in (None, written.get((*block, section, name))):
+                    inherited.setdefault(section, {})[name] = str(value)
+        return inherited
 
     def _rank(self, sentinel: ValueSentinel) -> tuple[bool, bool, int, bool, str]:
         """Prefer keys with the field's value, then keys that are set, then shorter ones.

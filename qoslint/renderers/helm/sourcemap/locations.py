@@ -80,7 +80,9 @@ def _trace(
         if isinstance(document, Document):
             line = line_map.locate_field(document.source.name, document, path, part)
             if line.exact or field.key is None:
-                origins[field] = HelmFieldOrigin(line, field.key)
+                origins[field] = HelmFieldOrigin(
+                    replace(line, inherited=field.inherited), field.key
+                )
     for field, path in placements.items():
         blamed = _blame_template(loaded, line_map, field, path)
         origins[field] = blamed or _locate_block(loaded, field, path) or origins[field]
@@ -168,7 +170,7 @@ def _locate_key(loaded: LoadedRelease, field: FieldSearch) -> HelmFieldOrigin:
         prepared = prepared._replace(tree=tree._replace(subcharts=tuple(kept)))
     location = locate_values_key(prepared, field.key, field.query.part, substring)
     is_exact = location.exact and not field.is_guessed
-    return HelmFieldOrigin(replace(location, exact=is_exact), field.key)
+    return HelmFieldOrigin(replace(location, exact=is_exact, inherited=field.inherited), field.key)
 
 
 def _is_in_template(loaded: LoadedRelease, field: FieldSearch, origin: HelmFieldOrigin) -> bool:

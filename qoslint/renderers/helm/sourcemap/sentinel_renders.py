@@ -8,10 +8,11 @@ The source map and the search for unread values share the renders of the resourc
 from __future__ import annotations
 
 import json
+import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import ExitStack
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache, cached_property, partial
 from itertools import chain
 from pathlib import Path
@@ -21,7 +22,7 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.charts import ChartTree, load_chart
 from qoslint.renderers.helm.preparation import copy_chart, is_copy_needed, prepare_chart
-from qoslint.renderers.helm.resource_settings import find_block
+from qoslint.renderers.helm.resource_settings import find_block, is_resources_key
 from qoslint.renderers.helm.scopes import iter_own_charts
 from qoslint.renderers.helm.sourcemap import sentinels
 from qoslint.renderers.helm.sourcemap.sentinels import ValueSentinel
@@ -34,11 +35,12 @@ from qoslint.renderers.helm.sourcemap.trials import (
     run_trial_tasks,
 )
 from qoslint.renderers.helm.templates.data_flow import ValueReads, trace_reads
-from qoslint.renderers.helm.values import coalesce_values, load_chart_defaults
+from qoslint.renderers.helm.values import HelmValues, coalesce_values, load_chart_defaults
 from qoslint.renderers.records import ChartSpec, HelmRenderer, RenderedChart
 
 MAX_BISECTION_RENDERS = 15
 _MAX_LOADED_CHARTS = 50
+_PRINTED_ENTRY = re.compile(r"[\[ ]([\w-]+):(map|[0-9]+)")
 
 _Result = TypeVar("_Result")
 
@@ -129,7 +131,7 @@ class LoadedRelease:
     ) -> TrialTask[Sequence[SentinelRender]]:
         """Render all sentinels at once. If that fails, return renders of the parts that work."""
         results = yield from self.bisect(replacements, is_final=bool)
-        return [_build_sentinel_render(group, output) for group, output in results if output]
+        return [_build_sentinel_render(group, out, self.merged) for group, out in results if out]
 
     def bisect(
         self, replacements: Sequence[ValueSentinel], is_final: Callable[[TrialOutput], bool]
@@ -175,14 +177,30 @@ def _halve(group: Sequence[ValueSentinel]) -> Sequence[Sequence[ValueSentinel]]:
     return (ordered[:middle], ordered[middle:]) if middle else ()
 
 
-def _build_sentinel_render(group: Sequence[ValueSentinel], output: TrialOutput) -> SentinelRender:
+def _build_sentinel_render(
+    group: Sequence[ValueSentinel], output: TrialOutput, merged: HelmValues
+) -> SentinelRender:
     by_token = {sentinel.token: sentinel for sentinel in group}
     appeared, templates = {}, {}
     for name, text in sorted(output.items()):
+        printed = set(_PRINTED_ENTRY.findall(text)) if "map[" in text else set()
         for token in sorted(sentinels.find_tokens(text) & by_token.keys()):
-            appeared[token] = by_token[token]
+            appeared[token] = _move_to_printed_name(by_token[token], printed, merged)
             templates[name] = text
     return SentinelRender(appeared, templates)
+
+
+def _move_to_printed_name(
+    sentinel: ValueSentinel, printed: Collection[tuple[str, str]], merged: HelmValues
+) -> ValueSentinel:
+    """Return a sentinel with the key that the chart prints, if its own key is below that one.
+
+    A sentinel at `class.a.b` makes the unset name `class` a mapping: `map[a:map[b:70001-x]]`.
+    """
+    key, value = sentinel.key, sentinel.token
+    while (key[-1], value) in printed and key[1:] and not get_at_path(merged, key[:-1]):
+        key, value = key[:-1], "map"
+    return sentinel if is_resources_key(key) else replace(sentinel, key=key)
 
 
 ReleaseSearch: TypeAlias = Callable[[LoadedRelease], TrialTask[_Result]]

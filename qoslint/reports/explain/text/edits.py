@@ -22,7 +22,6 @@ from qoslint.reports.explain.edits import (
     EditSetJson,
     SharerJson,
     list_edits_to_make,
-    list_presets,
 )
 
 _CHOSEN_BY_USER = "<value>"
@@ -62,7 +61,7 @@ def format_edit_set(
     yield from _format_edits(pod, list_edits_to_make(edit_set), placeholder)
     if edit_set["defaults"]:
         yield "The operator may drop its defaults once you set one value, so set all of these."
-    if list_presets(edit_set):
+    if edit_set["unchanged"]:
         yield "The chart may drop its defaults once you set one value, so set all of these."
     if edit_set["sharers"]:
         yield f"This also changes {join_with_and(_name_sharers(edit_set['sharers']))}."

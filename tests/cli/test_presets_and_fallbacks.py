@@ -1,0 +1,272 @@
+"""Pasting the advice for a chart with a preset or a fallback costs no container an amount."""
+
+import json
+import re
+
+import pytest
+
+from qoslint.source.document import parse_if_text
+from tests.remote.download.servers import pack
+
+POD = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: store, namespace: shop}
+spec:
+  initContainers:
+    - name: setup
+      image: setup:1
+      resources: %s
+  containers:
+    - name: server
+      image: server:1
+      resources: %s
+"""
+SMALL = {
+    "requests": {"cpu": "100m", "memory": "128Mi", "ephemeral-storage": "50Mi"},
+    "limits": {"memory": "192Mi", "ephemeral-storage": "2Gi"},
+}
+EMPTY_BLOCKS = {"setup": {"resources": {}}, "server": {"resources": {}}}
+
+
+def print_value(name, otherwise=""):
+    return "{{ .Values." + name + (otherwise and f" | default {otherwise}") + " | toJson }}"
+
+
+def quote_json(value):
+    return f"(fromJson `{json.dumps(value)}`)"
+
+
+# The `resources` of the containers setup and server, and the values of the release.
+CHARTS = {
+    "preset": (
+        print_value("setup.resources", quote_json(SMALL)),
+        print_value("server.resources", quote_json(SMALL)),
+        {},
+    ),
+    "fallback": (
+        print_value("setup.resources", ".Values.server.resources"),
+        print_value("server.resources"),
+        {"server": {"resources": SMALL}},
+    ),
+}
+LIMIT_RANGE = {
+    "kind": "LimitRange",
+    "spec": {"limits": [{"type": "Container", "max": {"ephemeral-storage": "1Gi"}}]},
+}
+QUOTA = {"kind": "ResourceQuota", "spec": {"hard": {"limits.cpu": "8"}}}
+GUARANTEED = "expect: [{pods: {namespace: shop}, qos: Guaranteed}]"
+
+
+class Release:
+    """A chart whose packaged dependency `store` has the pod."""
+
+    def __init__(self, repository, setup, server, values, template=POD):
+        self._repository, self._values = repository, json.loads(json.dumps({"store": values}))
+        metadata = "{apiVersion: v2, name: %s, version: 1.0.0}"
+        files = {
+            "store/Chart.yaml": metadata % "store",
+            "store/values.yaml": json.dumps(EMPTY_BLOCKS),
+            "store/templates/pod.yaml": template % (setup, server),
+        }
+        repository.write_file("charts/store-1.0.0.tgz").write_bytes(pack(files))
+        repository.write({"Chart.yaml": metadata % "shop"})
+        self.set_values({})
+
+    def add_policy(self, policy):
+        metadata = {"name": "policy", "namespace": "shop"}
+        text = json.dumps({"apiVersion": "v1", "metadata": metadata, **policy})
+        self._repository.write({"templates/policy.yaml": text})
+
+    def set_values(self, values):
+        for key, value in values.items():
+            *parents, name = key.split(".")
+            owner = self._values
+            for step in parents:
+                owner = owner.setdefault(step, {})
+            owner[name] = value
+        self._repository.write({"values.yaml": json.dumps(self._values, indent=2)})
+
+    def render(self):
+        """Return the amounts of the pod, by container and field."""
+        [pod] = self._repository.facts()["clusters"][0]["pods"]
+        return {
+            (container["name"], f"{section}.{name}"): amount
+            for container in pod["containers"]
+            for section in ("requests", "limits")
+            for name, amount in container[section].items()
+        }
+
+
+def read_amounts_to_keep(text):
+    """Return the listed amounts, by Helm value."""
+    values = {}
+    for block, fields in re.findall(r"For `(\S+)`, they are now (.*?`)\.", " ".join(text.split())):
+        for field in re.findall("`(.*?)`", fields):
+            [(section, amounts)] = parse_if_text(field).items()
+            values |= {f"{block}.{section}.{name}": amount for name, amount in amounts.items()}
+    return values
+
+
+def list_blocks(finding):
+    """Return the Helm values that the help and the notes name."""
+    texts = [finding["help"], *(note["message"] for note in finding["related"])]
+    return set(re.findall(r"`(store\.\S+)`", " ".join(texts)))
+
+
+def add_changes(amounts, changes):
+    return amounts | {(name, key): changes[key] for name in ("setup", "server") for key in changes}
+
+
+@pytest.mark.parametrize("chart", CHARTS)
+def test_advice_for_a_quota_keeps_the_other_amounts(repository, findings, chart):
+    release = Release(repository, *CHARTS[chart])
+    before = release.render()
+    release.add_policy(QUOTA)
+
+    for container in ("setup", "server"):
+        [finding] = findings({}, rule="QOS802")
+        assert list_blocks(finding) == {f"store.{container}.resources"}
+        release.set_values(read_amounts_to_keep(finding["help"]))
+        release.set_values({f"store.{container}.resources.limits.cpu": "1"})
+
+    assert findings({}, rule="QOS802") == []
+    assert release.render() == add_changes(before, {"limits.cpu": "1"})
+
+
+def test_advice_for_a_limit_range_keeps_the_preset_with_a_warm_cache(repository, findings):
+    release = Release(repository, *CHARTS["preset"])
+    before = release.render()
+    release.add_policy(LIMIT_RANGE)
+
+    cold, warm = (findings({}, rule="QOS203") for _ in range(2))
+
+    assert cold == warm
+    for finding in warm:
+        [block] = list_blocks(finding)
+        release.set_values(read_amounts_to_keep(finding["help"]))
+        release.set_values({f"{block}.limits.ephemeral-storage": "1Gi"})
+    assert findings({}, rule="QOS203") == []
+    assert release.render() == add_changes(before, {"limits.ephemeral-storage": "1Gi"})
+
+
+def test_help_has_the_amounts_of_a_container_that_only_a_note_names(repository, findings):
+    release = Release(repository, *CHARTS["preset"])
+    before = release.render()
+    changes = {"limits.cpu": "100m", "requests.memory": "192Mi"}
+
+    [finding] = findings({".qoslint.yaml": GUARANTEED}, rule="QOS101")
+    release.set_values(read_amounts_to_keep(finding["help"]))
+    for block in list_blocks(finding):
+        release.set_values({f"{block}.{key}": amount for key, amount in changes.items()})
+
+    assert findings({}, rule="QOS101") == []
+    assert release.render() == add_changes(before, changes)
+
+
+@pytest.mark.parametrize("chart", CHARTS)
+def test_advice_of_explain_keeps_the_other_amounts(repository, qoslint, findings, chart):
+    release = Release(repository, *CHARTS[chart])
+    before = release.render()
+    assert findings({".qoslint.yaml": GUARANTEED}, rule="QOS101")
+
+    _, advice = qoslint("explain", "store").stdout.split("To make it Guaranteed")
+    release.set_values(dict(re.findall(r"(store\.\S+): (\S+)", advice.replace("<value>", "1"))))
+
+    assert findings({}, rule="QOS101") == []
+    changes = {"requests.cpu": "1", "limits.cpu": "1", "requests.memory": "192Mi"}
+    assert release.render() == add_changes(before, changes)
+
+
+def test_editing_the_value_that_a_fallback_reads_needs_no_other_amounts(repository, findings):
+    Release(repository, *CHARTS["fallback"]).add_policy(LIMIT_RANGE)
+    found = findings({}, rule="QOS203")
+    assert found
+    assert not any("fallback" in finding["help"] for finding in found)
+
+
+def test_explain_repeats_nothing_for_a_value_that_is_set(repository, qoslint):
+    Release(repository, *CHARTS["fallback"])
+    text = qoslint("explain", "store").stdout
+    assert re.findall(r"(store\.\S+): ", text) == ["store.server.resources.requests.memory"]
+
+
+@pytest.mark.parametrize(
+    ("setup", "values"),
+    [
+        ("{requests: {cpu: 100m}, limits: %s}", {}),
+        ("{requests: {{ toJson .Values.setup.resources.requests }}, limits: %s}", SMALL),
+    ],
+    ids=["requests in the template", "requests in the values"],
+)
+def test_help_lists_only_the_amounts_at_risk(repository, findings, setup, values):
+    limits = print_value("setup.resources.limits", quote_json({"memory": "1Gi"}))
+    own = {"setup": {"resources": {"requests": values["requests"]}}} if values else {}
+    Release(repository, setup % limits, "{limits: {cpu: 1}}", own).add_policy(QUOTA)
+    [finding] = findings({}, rule="QOS802")
+    assert read_amounts_to_keep(finding["help"]) == {"store.setup.resources.limits.memory": "1Gi"}
+
+
+def test_quota_names_the_block_of_a_chart_without_a_preset(repository, findings):
+    Release(repository, print_value("setup.resources"), "{}", {}).add_policy(QUOTA)
+    [finding] = findings({}, rule="QOS802")
+    assert finding["help"].endswith("The Helm value to set is `store.setup.resources`.")
+
+
+def test_entries_of_a_list_have_their_own_amounts(repository, qoslint):
+    pods = "{{ range $name := list `a` `b` }}{{ with $ }}\n---\n%s{{ end }}{{ end }}"
+    template = pods % POD.replace("name: store", "name: {{ $name }}")
+    cpu = "(dict `requests` (dict `cpu` (eq $name `a` | ternary `10m` `20m`)))"
+    server = "{{ index .Values $name `resources` | default " + cpu + " | toJson }}"
+    Release(repository, "{}", server, {name: {"resources": {}} for name in "ab"}, template)
+
+    text = qoslint("check", "--select=QOS111").stdout
+
+    assert text.count("warning QOS111") == 1
+    assert read_amounts_to_keep(text) == {
+        "store.a.resources.requests.cpu": "10m",
+        "store.b.resources.requests.cpu": "20m",
+    }
+
+
+GPU = {"resources": {"limits": {"nvidia.com/gpu": 1}}}
+
+
+@pytest.mark.parametrize(
+    ("server", "values", "blocks"),
+    [
+        (
+            print_value("server.resources"),
+            {"server": GPU},
+            ["store.server.resources", "store.setup.resources"],
+        ),
+        ("{limits: {nvidia.com/gpu: {{ .Values.gpus }}}}", {"gpus": 1}, []),
+    ],
+    ids=["in its block", "in another value"],
+)
+def test_help_for_a_gpu_never_names_only_the_other_container(
+    repository, findings, server, values, blocks
+):
+    template = POD.replace("  containers:\n", "").replace("initContainers", "containers")
+    Release(repository, print_value("setup.resources"), server, values, template)
+    [finding] = findings({}, rule="QOS104")
+    assert re.findall(r"`(store\.\S+)`", finding["help"]) == blocks
+
+
+NAME_FROM_A_LIST = """\
+{{- define "class" }}
+{{- if index . 1 }}{{ index . 1 }}
+{{- else if (index . 0).Values.usePriorityClass }}system-node-critical{{ end }}
+{{- end }}
+"""
+
+
+@pytest.mark.parametrize(
+    ("rule", "values"), [("QOS306", {}), ("QOS711", {"server": {"priorityClass": "high"}})]
+)
+def test_no_value_is_named_below_a_name(repository, findings, rule, values):
+    field = "  priorityClassName: {{ include `class` (list $ .Values.server.priorityClassName) }}\n"
+    template = NAME_FROM_A_LIST + POD + field
+    Release(repository, "{}", "{}", {"usePriorityClass": True, **values}, template)
+    [finding] = findings({}, rule=rule)
+    assert "`store.server.priorityClassName`" in finding["message"] + finding["help"]

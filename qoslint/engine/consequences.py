@@ -100,7 +100,8 @@ def _add_consequences(
     if not effects:
         return cause
     sentences: dict[str, str] = {}
-    is_failure = cause.rule.check.kind is DOCUMENT_CHECK  # Its effects are not deployed.
+    is_target = (GapCause.INVALID, cause.location.file) not in cause.gaps
+    is_failure = is_target and cause.rule.check.kind is DOCUMENT_CHECK  # No effect is deployed.
     for effect in effects:
         # If the cause already says what the containers get, only a new QoS class is news.
         is_news = _is_about_change(effect) or not cause.details
@@ -135,7 +136,7 @@ class _CauseSearch:
         for violation in violations:
             if not violation.rule.page.explains:
                 continue
-            keys: set[Hashable] = {violation.ref.object}
+            keys: set[Hashable] = {violation.ref.object, *violation.gaps}
             if violation.suggested_keys or violation.ref in self._patches:
                 keys.update(self._list_keys(violation.ref.object))
             if violation.edit and violation.rule.check.kind is DOCUMENT_CHECK:
@@ -176,6 +177,11 @@ class _CauseSearch:
         """Return the violations that make a finding unnecessary."""
         if _is_about_change(effect) and effect.contributors:
             return self._find_causes_of_overview(effect)
+        failure = self._documents.get((effect.ref.object.source, effect.ref.object.document))
+        if isinstance(failure, InvalidDocument) and failure.cause_file:
+            unparsed = self._causes.get((GapCause.INVALID, failure.cause_file), ())
+            is_error = effect.severity is Severity.ERROR  # A baseline would hide a new warning.
+            return [cause for cause in unparsed if is_error and _may_explain(cause, effect)]
         # A finding about a workload can be located in another object, such as its autoscaler.
         subject = effect.ref.object if effect.group_key else _get_subject(effect)
         keys = [*self._list_keys(subject), effect.ref.object]

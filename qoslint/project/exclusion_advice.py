@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import posixpath
 from collections.abc import Iterable, Iterator
+from itertools import chain
 
 from qoslint.core.findings import Notice, NoticeKind, Severity
 from qoslint.core.verdicts import DeploymentStatus
@@ -33,7 +34,7 @@ def suggest_error_exclusion(
     The hint is only for full runs: nobody should hide a file that they edit from the gate.
     """
     paths: set[str] = set()
-    for violation in violations:
+    for violation in chain.from_iterable((item, *item.explained_errors) for item in violations):
         evidence = violation.evidence
         is_optional = evidence is not None and evidence.deployment_status in _UNKNOWN_USE
         if is_optional and violation.severity is Severity.ERROR:

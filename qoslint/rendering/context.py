@@ -50,7 +50,7 @@ from qoslint.renderers.target import (
 from qoslint.rendering.checkout import Checkout
 from qoslint.rendering.renderers import Renderers
 from qoslint.rendering.source_maps import follow_layer
-from qoslint.rendering.syntax_errors import locate_string_line, locate_syntax_error
+from qoslint.rendering.syntax_errors import blame_base, locate_string_line, locate_syntax_error
 from qoslint.rendering.unavailable_inputs import blame_unavailable_input
 from qoslint.source.annotated_yaml import format_flow_value
 from qoslint.source.availability import UnavailablePath, explain_unavailable
@@ -277,7 +277,7 @@ class RenderContext(NamedTuple):
             invalid = self._build_invalid_document(
                 target, message, key_line or location, reason, tuple(sorted(files))
             )
-            yield replace(
+            failure = replace(
                 invalid,
                 help=_add_pipeline_advice(_choose_advice(error, key_advice), target, error),
                 wording=error.advice.wording if error.advice else "",
@@ -287,6 +287,8 @@ class RenderContext(NamedTuple):
                 missing_file=missing_file,
                 evidence=evidence,
             )
+            spec = target.spec
+            yield blame_base(failure, spec, self.checkout) if isinstance(spec, Overlay) else failure
 
     def _iter_made_up_values(
         self, target: RenderTarget, error: RenderError, key_line: FileLine | None

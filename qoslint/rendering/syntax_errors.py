@@ -8,10 +8,11 @@ followed to the file that has its text.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import SourceTextLookup
+from qoslint.core.findings import OBJECT, SourceTextLookup
 from qoslint.core.span import FieldPath, FileLine, get_at_path, walk_fields
 from qoslint.core.verdicts import Fault
 from qoslint.renderers.errors import RenderError
@@ -26,11 +27,12 @@ from qoslint.renderers.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.checkout import Checkout
 from qoslint.rendering.source_maps import find_copied_file
-from qoslint.source.document import LocationQuery, parse_valid_documents
+from qoslint.source.document import InvalidDocument, LocationQuery, parse_valid_documents
 from qoslint.source.embedded import find_string_line
 from qoslint.source.locations import locate_query
 from qoslint.source.paths import join_path
 from qoslint.source.remote import is_in_repository, is_mounted
+from qoslint.source.templates import has_control_flow
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 _PATCH_KEYS = ("patch", "jsonOp")
@@ -67,6 +69,30 @@ def locate_syntax_error(
         if broken and (line := locate_string_line(field, text, broken.number, checkout.read_text)):
             return LocatedError(line, _describe("the patch", broken, error))
     return None
+
+
+def blame_base(failure: InvalidDocument, overlay: Overlay, checkout: Checkout) -> InvalidDocument:
+    """Name a base or component that cannot be read. Keep the line, which verdicts depend on."""
+    for path in checkout.find_inputs(overlay).files:
+        is_named = f"'{path}'" in failure.message or f" {path}:" in failure.message
+        files = (join_path(path, name) for name in KUSTOMIZATION_FILE_NAMES)
+        file = next(filter(checkout.hash_file, files), None) if is_named else None
+        if file and not is_mounted(file) and checkout.load_kustomization(path) is None:
+            problem, advice = _describe_unreadable(file, checkout.read_text(file))
+            message = f"{OBJECT} is not rendered: {file} {problem}"
+            wording, cause = "a base or component cannot be read", checkout.resolve(file) or file
+            return replace(failure, message=message, help=advice, wording=wording, cause_file=cause)
+    return failure
+
+
+def _describe_unreadable(file: str, text: str | None) -> tuple[str, str]:
+    if text is None:
+        return "is not UTF-8 text", f"Save {file} as plain UTF-8 text."
+    if has_control_flow(text):
+        return "is a template, not plain YAML", f"Fill in {file} before you run qoslint."
+    if broken := find_syntax_error(text):
+        return "is not valid YAML", f"Correct {file} at or above line {broken.number}."
+    return "is not a kustomization", f"Make {file} a Kustomization or a Component."
 
 
 def locate_string_line(

@@ -257,6 +257,8 @@ class InvalidDocument:
     """Each of `UnresolvedTarget.missing_paths`, and the line that names it."""
     missing_file: str = ""
     """The file that a build lacks."""
+    cause_file: str = ""
+    """The kustomization that a build includes, but cannot read."""
     help: str = ""
     """Advice that replaces the general one of the rule."""
     layering_help: str = ""

@@ -179,6 +179,8 @@ def _parse_profile(
         profile = parse_node_profile(data, version, file.field_ref(field), fields)
         if "extends" in data:
             profile = replace(profile, own_kubelet_fields=frozenset(profile.kubelet))
+        if any(source.provider == "k3s" for source in sources):
+            profile = replace(profile, k3s_file=path)
         if provider:
             defaults = build_image_defaults(provider, profile)
             if not load_provider(provider).get("mergesMappings", True):

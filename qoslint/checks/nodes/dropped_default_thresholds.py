@@ -41,4 +41,5 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
         node.field_ref("evictionHard"),
         f"evictionHard of {OBJECT} disables the defaults that it omits: {signals}.{ignored}",
         edits=node.build_restore_edits(dropped),
+        help=node.advise_k3s_flag("eviction-hard", "<", node.find_lost_defaults()),
     )

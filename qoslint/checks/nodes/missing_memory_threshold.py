@@ -25,9 +25,11 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
     else:
         ref = node.field_ref("evictionHard")
     verb = "disables" if Signal.MEMORY in eviction_hard else "omits"
+    default = {Signal.MEMORY.value: node.get_default_threshold(Signal.MEMORY)}
     yield Problem(
         ref,
         f"evictionHard of {OBJECT} {verb} {Signal.MEMORY}, so the kubelet never evicts pods under "
         "memory pressure.",
         edits=node.build_restore_edits([Signal.MEMORY]),
+        help=node.advise_k3s_flag("eviction-hard", "<", {**node.find_lost_defaults(), **default}),
     )

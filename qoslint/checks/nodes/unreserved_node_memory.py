@@ -28,6 +28,7 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
         yield Problem(
             node.field_ref(reservations[0]) if reservations else node.ref,
             f"{OBJECT} reserves no memory for the system and the kubelet.",
+            help=node.advise_k3s_flag("system-reserved", "=", {MEMORY: "512Mi"}),
         )
     elif _PODS not in config.enforce_node_allocatable:
         yield Problem(

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from qoslint.cluster.nodes.kubelet import Kubelet
+from qoslint.cluster.nodes.kubelet_flags import KUBELET_FLAGS
 from qoslint.cluster.nodes.kubelet_sources import DefaultsProvider
 from qoslint.cluster.nodes.profile import KubeletField
 from qoslint.core.doubts import Doubts
@@ -160,6 +161,20 @@ class NodeConfiguration:
         return tuple(
             SetField(self.field_ref(("evictionHard"), signal), lost[signal])
             for signal in to_restore
+        )
+
+    def advise_k3s_flag(self, flag: str, separator: str, entries: Mapping[str, str]) -> str:
+        """Return how to add entries to a field in the profile's k3s file, or "" without one."""
+        if self.kubelet is None or not (file := self.kubelet.node.k3s_file):
+            return ""
+        name = KUBELET_FLAGS[flag].field
+        # The flag replaces the whole mapping, including the defaults of k3s.
+        kept = self.fields[name].value if name in self.fields else {}
+        merged = {**kept, **entries} if isinstance(kept, Mapping) else entries
+        value = ",".join(f"{key}{separator}{amount}" for key, amount in merged.items())
+        return (
+            f'In {file}, add `"{flag}={value}"` to `kubelet-arg`, in place of any other `{flag}` '
+            f"entry. Do not set `kubelet.{name}` in the profile, because that changes no node."
         )
 
     def has_reservation(self, resource: str) -> bool:

@@ -156,6 +156,8 @@ class NodeProfile:
     """Whether the node is only assumed, because its cluster has no profile."""
     own_kubelet_fields: frozenset[str] | None = field(default=None, compare=False)
     """For a profile from a preset, the kubelet fields that the user sets. None without a preset."""
+    k3s_file: str = field(default="", compare=False)
+    """Its `kubeletConfig`, if that is a k3s file."""
 
     def is_left_to_preset(self, names: Iterable[str]) -> bool:
         """Return whether a preset decides all of these kubelet fields, even by omitting them."""

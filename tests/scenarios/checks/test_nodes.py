@@ -1,5 +1,9 @@
 """Each kubelet configuration is checked once, using its node profile if it has one."""
 
+import re
+
+import pytest
+
 PROFILE = """
 clusters:
   - name: production
@@ -120,3 +124,40 @@ def test_hostile_configurations_crash_no_check(repository):
     report = repository.check()
     assert report.failed_checks == ()
     assert {finding.location.file for finding in report.findings} >= {"n0.yaml", "n3.yaml"}
+
+
+K3S_PROFILE = "nodes: [{name: edge, capacity: {cpu: 4, memory: 8Gi}, kubeletConfig: nodes/a.yaml}]"
+
+
+@pytest.mark.parametrize(
+    ("flags", "kept"),
+    [
+        ({"max-pods": "150"}, ["nodefs.available<5%"]),
+        (
+            {"eviction-hard": "nodefs.available<7%", "system-reserved": "cpu=1"},
+            ["nodefs.available<7%", "cpu=1"],
+        ),
+        ({"eviction-hard": "memory.available<0%,pid.available<9%"}, ["pid.available<9%"]),
+    ],
+)
+def test_following_the_help_for_k3s_clears_the_findings(repository, flags, kept):
+    def check():
+        entries = "".join(f'  - "{name}={value}"\n' for name, value in flags.items())
+        files = {".qoslint.yaml": K3S_PROFILE, "nodes/a.yaml": f"kubelet-arg:\n{entries}"}
+        return sorted(repository.write(files).check().findings, key=lambda item: item.rule)
+
+    findings = check()
+    assert [finding.rule for finding in findings] == ["QOS601", "QOS602", "QOS605"]
+    for finding in findings:
+        entry = re.match(r'In nodes/a.yaml, add `"(.*?)=(.*?)"` to `kubelet-arg`', finding.help)
+        flags = flags | {entry[1]: entry[2]}
+        assert finding.rule not in [item.rule for item in check()]
+    assert check() == []
+    assert set(kept) <= set(",".join(flags.values()).split(","))
+
+
+def test_help_for_another_kubelet_file_has_no_flags(repository):
+    kubelet = HEADER + "evictionHard: {nodefs.available: 5%}\n"
+    report = repository.write({".qoslint.yaml": K3S_PROFILE, "nodes/a.yaml": kubelet}).check()
+    assert len(report.findings) == 3
+    assert not any("kubelet-arg" in finding.help for finding in report.findings)

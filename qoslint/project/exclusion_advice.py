@@ -57,7 +57,7 @@ def suggest_error_exclusion(
 def _list_paths(violation: Violation, state: ProjectState) -> list[str]:
     """Return the files and directories to exclude. A directory ends with a slash."""
     document = find_subject_document(violation, state)
-    if document is None:
+    if document is None or (state.config.file and document.source.path == state.config.file.name):
         return []
     route, rendered, file = get_route(document), document.source.rendered, violation.location.file
     if not _is_build_file(route.file):

@@ -161,3 +161,12 @@ def test_help_for_another_kubelet_file_has_no_flags(repository):
     report = repository.write({".qoslint.yaml": K3S_PROFILE, "nodes/a.yaml": kubelet}).check()
     assert len(report.findings) == 3
     assert not any("kubelet-arg" in finding.help for finding in report.findings)
+
+
+def test_exclusion_is_not_advised_for_the_configuration(history):
+    files = {".qoslint.yaml": K3S_PROFILE, "nodes/a.yaml": "kubelet-arg: [max-pods=150]\n"}
+    result = history.commit(files | {"apps/app.yaml": APP}).run("check")
+    assert "error QOS602" in result.stdout
+    assert "exclude" not in result.stdout
+    history.commit({"bad.yaml": "apiVersion: v1\nkind: Pod\nspec: [\n"})
+    assert '`exclude: ["/bad.yaml"]`' in history.run("check").stdout

@@ -10,6 +10,7 @@ A rule page lists other rules under `explains`. A finding explains a finding of 
 
     both are about one field, or one is inside the other    `memory: 300m`, and the request above it
     in a change, both have the same causing edit            a misspelled key, and the schema's error
+    it is about a file that a failed build includes         a broken base, and its overlays
     it accounts for the workload of a mere warning          as above
 
 In a change, the gate adds what the base revision shows as `Violation.accounts_for` and
@@ -100,8 +101,9 @@ def _add_consequences(
     if not effects:
         return cause
     sentences: dict[str, str] = {}
-    is_target = (GapCause.INVALID, cause.location.file) not in cause.gaps
-    is_failure = is_target and cause.rule.check.kind is DOCUMENT_CHECK  # No effect is deployed.
+    is_unparsed_file = (GapCause.INVALID, cause.location.file) in cause.gaps
+    # The effects of a target that fails are not deployed.
+    is_failure = cause.rule.check.kind is DOCUMENT_CHECK and not is_unparsed_file
     for effect in effects:
         # If the cause already says what the containers get, only a new QoS class is news.
         is_news = _is_about_change(effect) or not cause.details
@@ -180,7 +182,7 @@ class _CauseSearch:
         failure = self._documents.get((effect.ref.object.source, effect.ref.object.document))
         if isinstance(failure, InvalidDocument) and failure.cause_file:
             unparsed = self._causes.get((GapCause.INVALID, failure.cause_file), ())
-            is_error = effect.severity is Severity.ERROR  # A baseline would hide a new warning.
+            is_error = effect.severity is Severity.ERROR  # The gate must see a new warning.
             return [cause for cause in unparsed if is_error and _may_explain(cause, effect)]
         # A finding about a workload can be located in another object, such as its autoscaler.
         subject = effect.ref.object if effect.group_key else _get_subject(effect)

@@ -13,7 +13,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import TypeAlias
 
-from qoslint.cluster.assembly.names import rank_environment
+from qoslint.cluster.assembly.names import describe_place, rank_environment
 from qoslint.core.findings import (
     OBJECT,
     Edit,
@@ -32,9 +32,15 @@ from qoslint.engine.advice import get_list_order
 from qoslint.engine.fixes import compute_fixes
 from qoslint.engine.locations import find_container_path
 from qoslint.engine.runner import Violation
+from qoslint.engine.subjects import AffectedObject
 from qoslint.source.annotated_yaml import format_flow_value
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex
+
+_PRESET_WARNING = (
+    "The chart may drop its preset or fallback once you set one value, so write all requests and "
+    "limits."
+)
 
 
 def build_finding_key(violation: Violation, documents: DocumentIndex) -> FindingKey:
@@ -199,15 +205,25 @@ def _describe_what_to_set(violation: Violation) -> str:
 
 def _describe_inherited(items: Iterable[Violation]) -> str:
     """Warn that setting one amount may drop the others, and list those as YAML to paste."""
-    sentences: dict[FieldPath, str] = {}
-    for block, amounts in chain.from_iterable(item.inherited.items() for item in items):
-        fields = join_with_and(f"`{key}: {format_flow_value(amounts[key])}`" for key in amounts)
-        sentences.setdefault(block, f"For `{format_field_path(block)}`, they are now {fields}.")
-    warning = (
-        "The chart may drop its preset or fallback once you set one request or limit, so write all "
-        "of them."
-    )
-    return " ".join([warning, *sentences.values()]) if sentences else ""
+    blocks: dict[str, dict[str, AffectedObject]] = {}
+    for item in items:
+        for key, amounts in item.inherited.items():
+            text = join_with_and(
+                f"`{name}: {format_flow_value(amounts[name])}`" for name in amounts
+            )
+            blocks.setdefault(format_field_path(key), {}).setdefault(text, item.affected)
+    sentences = [_PRESET_WARNING] if blocks else []
+    for block, lists in blocks.items():
+        if len(lists) > 1:
+            sentences.append(f"They differ, so do not set `{block}` in a shared values file.")
+        for text, affected in lists.items():
+            owner = (
+                f" of {affected.label} in {describe_place(affected.cluster)}"
+                if len(lists) > 1
+                else ""
+            )
+            sentences.append(f"For `{block}`{owner}, they are now {text}.")
+    return " ".join(sentences)
 
 
 def _format_help(violation: Violation, *to_set: str) -> str:

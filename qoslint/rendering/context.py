@@ -287,8 +287,7 @@ class RenderContext(NamedTuple):
                 missing_file=missing_file,
                 evidence=evidence,
             )
-            spec = target.spec
-            yield blame_base(failure, spec, self.checkout) if isinstance(spec, Overlay) else failure
+            yield blame_base(failure, error, target, self.checkout)
 
     def _iter_made_up_values(
         self, target: RenderTarget, error: RenderError, key_line: FileLine | None

@@ -161,6 +161,7 @@ class ChartSourceMap:
             location = outer[step] if isinstance(step, LocationQuery) else step
             # The key of a parent chart takes precedence, because the parent sets the value.
             key = location.values_key or origin.key or ()
+            # Through a parent's key for one amount, the other amounts cannot be written.
             is_block = key[-2:] == (origin.key or ())[-2:] or is_resources_key(key)
             inherited = location.inherited or (origin.location.inherited if is_block else {})
             if location.remote_file:  # The line of the reference must not be cached.

@@ -71,10 +71,15 @@ def locate_syntax_error(
     return None
 
 
-def blame_base(failure: InvalidDocument, overlay: Overlay, checkout: Checkout) -> InvalidDocument:
-    """Name a base or component that cannot be read. Keep the line, which verdicts depend on."""
-    for path in checkout.find_inputs(overlay).files:
-        is_named = f"'{path}'" in failure.message or f" {path}:" in failure.message
+def blame_base(
+    failure: InvalidDocument, error: RenderError, target: RenderTarget, checkout: Checkout
+) -> InvalidDocument:
+    """Return a failure, reworded if a base or component cannot be read. Its location stays."""
+    if not isinstance(target.spec, Overlay):
+        return failure
+    for path in checkout.find_inputs(target.spec).files:
+        # Kustomize may also say `open base: no such file or directory`.
+        is_named = path == error.missing_file or f" {path}:" in error.message
         files = (join_path(path, name) for name in KUSTOMIZATION_FILE_NAMES)
         file = next(filter(checkout.hash_file, files), None) if is_named else None
         if file and not is_mounted(file) and checkout.load_kustomization(path) is None:

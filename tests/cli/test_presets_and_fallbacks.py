@@ -229,6 +229,19 @@ def test_entries_of_a_list_have_their_own_amounts(repository, qoslint):
     }
 
 
+def test_environments_with_different_presets_each_get_their_own_amounts(repository, findings):
+    preset = "(dict `requests` (dict `memory` .Values.size))"
+    Release(repository, print_value("setup.resources", preset), "{}", {}).add_policy(QUOTA)
+    files = {"values-dev.yaml": "store: {size: 1Gi}", "values-prod.yaml": "store: {size: 8Gi}"}
+    files["values.yaml"] = "store: {setup: {resources: {}}}"
+
+    [finding] = findings(files, rule="QOS802")
+
+    assert "do not set `store.setup.resources` in a shared values file" in finding["help"]
+    assert "Pod shop/store in prod, they are now `requests: {memory: 8Gi}`." in finding["help"]
+    assert "Pod shop/store in dev, they are now `requests: {memory: 1Gi}`." in finding["help"]
+
+
 GPU = {"resources": {"limits": {"nvidia.com/gpu": 1}}}
 
 

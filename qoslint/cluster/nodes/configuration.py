@@ -174,7 +174,8 @@ class NodeConfiguration:
         value = ",".join(f"{key}{separator}{amount}" for key, amount in merged.items())
         return (
             f'In {file}, add `"{flag}={value}"` to `kubelet-arg`, in place of any other `{flag}` '
-            f"entry. Do not set `kubelet.{name}` in the profile, because that changes no node."
+            f"entry. Leave `kubelet.{name}` out of the profile, because it would override the file "
+            "without changing any node."
         )
 
     def has_reservation(self, resource: str) -> bool:

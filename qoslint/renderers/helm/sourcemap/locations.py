@@ -80,9 +80,8 @@ def _trace(
         if isinstance(document, Document):
             line = line_map.locate_field(document.source.name, document, path, part)
             if line.exact or field.key is None:
-                origins[field] = HelmFieldOrigin(
-                    replace(line, inherited=field.inherited), field.key
-                )
+                line = replace(line, inherited=field.inherited)
+                origins[field] = HelmFieldOrigin(line, field.key)
     for field, path in placements.items():
         blamed = _blame_template(loaded, line_map, field, path)
         origins[field] = blamed or _locate_block(loaded, field, path) or origins[field]

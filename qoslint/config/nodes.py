@@ -180,7 +180,9 @@ def _parse_profile(
         if "extends" in data:
             profile = replace(profile, own_kubelet_fields=frozenset(profile.kubelet))
         if any(source.provider == "k3s" for source in sources):
-            profile = replace(profile, k3s_file=path)
+            profile = replace(
+                profile, k3s_file=path, k3s_overrides=frozenset(data.get("kubelet", ()))
+            )
         if provider:
             defaults = build_image_defaults(provider, profile)
             if not load_provider(provider).get("mergesMappings", True):

@@ -74,10 +74,10 @@ def locate_syntax_error(
 def blame_base(
     failure: InvalidDocument, error: RenderError, target: RenderTarget, checkout: Checkout
 ) -> InvalidDocument:
-    """Return a failure, reworded if a base or component cannot be read. Its location stays."""
+    """Return a failure, reworded if a kustomization cannot be read. Its location stays."""
     if not isinstance(target.spec, Overlay):
         return failure
-    for path in checkout.find_inputs(target.spec).files:
+    for path in (target.spec.directory, *checkout.find_inputs(target.spec).files):
         # Kustomize may also say `open base: no such file or directory`.
         is_named = path == error.missing_file or f" {path}:" in error.message
         files = (join_path(path, name) for name in KUSTOMIZATION_FILE_NAMES)
@@ -85,7 +85,7 @@ def blame_base(
         if file and not is_mounted(file) and checkout.load_kustomization(path) is None:
             problem, advice = _describe_unreadable(file, checkout.read_text(file))
             message = f"{OBJECT} is not rendered: {file} {problem}"
-            wording, cause = "a base or component cannot be read", checkout.resolve(file) or file
+            wording, cause = "a kustomization cannot be read", checkout.resolve(file) or file
             return replace(failure, message=message, help=advice, wording=wording, cause_file=cause)
     return failure
 

@@ -168,14 +168,18 @@ class NodeConfiguration:
         if self.kubelet is None or not (file := self.kubelet.node.k3s_file):
             return ""
         name = KUBELET_FLAGS[flag].field
+        if name in self.kubelet.node.k3s_overrides:
+            return (
+                f"Remove `kubelet.{name}` from the profile, because it changes no node. qoslint "
+                f"then reads `{flag}` from `kubelet-arg` in {file}."
+            )
         # The flag replaces the whole mapping, including the defaults of k3s.
         kept = self.fields[name].value if name in self.fields else {}
         merged = {**kept, **entries} if isinstance(kept, Mapping) else entries
         value = ",".join(f"{key}{separator}{amount}" for key, amount in merged.items())
         return (
             f'In {file}, add `"{flag}={value}"` to `kubelet-arg`, in place of any other `{flag}` '
-            f"entry. Leave `kubelet.{name}` out of the profile, because it would override the file "
-            "without changing any node."
+            f"entry. Do not set `kubelet.{name}` in the profile, because that changes no node."
         )
 
     def has_reservation(self, resource: str) -> bool:

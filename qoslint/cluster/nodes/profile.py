@@ -158,6 +158,8 @@ class NodeProfile:
     """For a profile from a preset, the kubelet fields that the user sets. None without a preset."""
     k3s_file: str = field(default="", compare=False)
     """Its `kubeletConfig`, if that is a k3s file."""
+    k3s_overrides: frozenset[str] = field(default=frozenset(), compare=False)
+    """The kubelet fields for which the profile has a value of its own, instead of that file's."""
 
     def is_left_to_preset(self, names: Iterable[str]) -> bool:
         """Return whether a preset decides all of these kubelet fields, even by omitting them."""

@@ -156,6 +156,20 @@ def test_following_the_help_for_k3s_clears_the_findings(repository, flags, kept)
     assert set(kept) <= set(",".join(flags.values()).split(","))
 
 
+def test_help_for_k3s_does_not_copy_the_thresholds_of_the_profile(repository):
+    override = "kubelet: {evictionHard: {nodefs.available: 10%}}, kubeletConfig"
+    files = {"nodes/a.yaml": "kubelet-arg: [eviction-hard=memory.available<500Mi]"}
+
+    def check(profile):
+        findings = repository.write(files | {".qoslint.yaml": profile}).check().findings
+        return [finding.help for finding in findings if finding.rule == "QOS602"]
+
+    [advice] = check(K3S_PROFILE.replace("kubeletConfig", override))
+    assert advice.startswith("Remove `kubelet.evictionHard` from the profile")
+    assert advice.endswith("`kubelet-arg` in nodes/a.yaml.")
+    assert check(K3S_PROFILE) == []
+
+
 def test_help_for_another_kubelet_file_has_no_flags(repository):
     kubelet = HEADER + "evictionHard: {nodefs.available: 5%}\n"
     report = repository.write({".qoslint.yaml": K3S_PROFILE, "nodes/a.yaml": kubelet}).check()

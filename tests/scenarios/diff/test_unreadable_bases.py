@@ -72,6 +72,13 @@ def test_component_of_a_flux_kustomization_is_named(history):
     assert finding["message"].endswith("big/kustomization.yml is a template, not plain YAML.")
 
 
+def test_kustomization_that_flux_deploys_directly_is_named(history):
+    history.commit(FILES | {"clusters/prod/web.yaml": FLUX, PROD: OVERLAY + " namespace: shop\n"})
+    status, [finding] = check(history)
+    assert status == 1
+    assert finding["message"].endswith(f"{PROD} is not valid YAML.")
+
+
 def test_new_overlay_on_a_broken_base_fails(history):
     added = "overlays/qa/kustomization.yaml"
     history.commit(FILES | {BASE: SLIP}).commit({added: OVERLAY})

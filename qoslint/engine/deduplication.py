@@ -32,14 +32,13 @@ from qoslint.engine.advice import get_list_order
 from qoslint.engine.fixes import compute_fixes
 from qoslint.engine.locations import find_container_path
 from qoslint.engine.runner import Violation
-from qoslint.engine.subjects import AffectedObject
 from qoslint.source.annotated_yaml import format_flow_value
 from qoslint.source.document import Document
 from qoslint.source.locations import DocumentIndex
 
 _PRESET_WARNING = (
     "The chart may drop its preset or fallback once you set one value, so write all requests and "
-    "limits."
+    "limits, in values that no other environment uses."
 )
 
 
@@ -125,7 +124,7 @@ def _build_finding(
     items: Sequence[Violation], fix: tuple[Replacement, ...], documents: DocumentIndex
 ) -> Finding:
     first = pick_primary(items)
-    to_keep = _describe_inherited([first, *items])
+    to_keep = _describe_inherited(items)
     affected_objects = [item.affected for item in items]
     labels = (affected.label for affected in affected_objects if not affected.is_cluster)
     # A partial fix would leave the finding in place. But a helmfile is also checked as written,
@@ -203,27 +202,18 @@ def _describe_what_to_set(violation: Violation) -> str:
     return describe_values_keys(violation.location, violation.named_keys)
 
 
-def _describe_inherited(items: Iterable[Violation]) -> str:
+def _describe_inherited(items: Sequence[Violation]) -> str:
     """Warn that setting one amount may drop the others, and list those as YAML to paste."""
-    blocks: dict[str, dict[str, AffectedObject]] = {}
+    is_uniform = all(item.inherited == items[0].inherited for item in items)
+    blocks: dict[str, dict[str, None]] = {}
     for item in items:
+        owner = f" of {item.affected.label} in {describe_place(item.affected.cluster)}"
         for key, amounts in item.inherited.items():
-            text = join_with_and(
-                f"`{name}: {format_flow_value(amounts[name])}`" for name in amounts
-            )
-            blocks.setdefault(format_field_path(key), {}).setdefault(text, item.affected)
-    sentences = [_PRESET_WARNING] if blocks else []
-    for block, lists in blocks.items():
-        if len(lists) > 1:
-            sentences.append(f"They differ, so do not set `{block}` in a shared values file.")
-        for text, affected in lists.items():
-            owner = (
-                f" of {affected.label} in {describe_place(affected.cluster)}"
-                if len(lists) > 1
-                else ""
-            )
-            sentences.append(f"For `{block}`{owner}, they are now {text}.")
-    return " ".join(sentences)
+            fields = (f"`{name}: {format_flow_value(value)}`" for name, value in amounts.items())
+            block = f"`{format_field_path(key)}`{'' if is_uniform else owner}"
+            blocks.setdefault(join_with_and(fields), {})[block] = None
+    lists = [f"For {join_with_and(names)}, they are now {text}." for text, names in blocks.items()]
+    return " ".join([_PRESET_WARNING, *lists]) if lists else ""
 
 
 def _format_help(violation: Violation, *to_set: str) -> str:

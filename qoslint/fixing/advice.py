@@ -15,7 +15,7 @@ from __future__ import annotations
 import os
 import posixpath
 import re
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import filterfalse
 
@@ -23,7 +23,7 @@ from qoslint.analysis.side_effects import find_side_effects
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.core.fields import as_list, as_mapping, get_str
-from qoslint.core.findings import FieldRef, Location, ObjectId
+from qoslint.core.findings import FieldRef, Location
 from qoslint.core.grouping import group_by
 from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
@@ -90,6 +90,15 @@ class _Edit:
     def file(self) -> str:
         return self.place.file if self.place else self.location.file
 
+    def repeat(self, amount: FieldPath, value: str) -> _Edit:
+        """Return an edit that writes the current value of another amount of this container."""
+        json = self.original.copy()
+        json.update({"field": format_field_path(amount), "before": value, "after": value})
+        json["objectField"] = None
+        ref = replace(self.ref, path=(*self.ref.path[:-2], *amount))
+        query = self.query._replace(path=(*self.query.path[:-2], *amount))
+        return _Edit(json, self.evaluated, ref, query, self.location, json.copy())
+
     def is_own(self, other: PodField) -> bool:
         """Return whether a field is in the edited container, or an operator copies it there."""
         is_same = other.container == self.json["container"] or other.ref == self.ref
@@ -122,9 +131,10 @@ def locate_advice(
     advice = []
     for pod in located["pods"]:
         for edit_set in index_edit_sets(pod).values():
-            advisor.keep_inherited(edit_set, edits)
             own = [edits[id(json)] for json in list_edits_to_make(edit_set) if id(json) in edits]
-            advice.append((edit_set, own))
+            repeated = list(advisor.keep_inherited(own))
+            edit_set["unchanged"] = [edit.json for edit in repeated]
+            advice.append((edit_set, own + repeated))
     for batch in _list_batches([edit for _, own in advice for edit in own]):
         advisor.assign_sharers(batch, advisor.confirm_places(batch))
     for edit_set, own in advice:
@@ -174,21 +184,21 @@ class _Advisor:
                 edit.candidates.append(default)  # It remains if no place has an effect.
             self._move_to_next(edit)
 
-    def keep_inherited(self, edit_set: EditSetJson, edits: Mapping[int, _Edit]) -> None:
-        """Repeat only the amounts of a preset or fallback, beside the change that ends it."""
-        unchanged, edit_set["unchanged"] = edit_set["unchanged"], []
-        own = [edits[id(json)] for json in (*edit_set["changes"], *unchanged) if id(json) in edits]
-        leaders: dict[tuple[ObjectId, FieldPath], _Edit] = {}
-        for edit in own:
-            is_change = edit.json in edit_set["changes"]
-            if is_change and edit.location.inherited and edit.json["helmValue"]:
-                leaders.setdefault((edit.ref.object, edit.ref.path[:-2]), edit)
-        for edit in own:
-            leader = leaders.get((edit.ref.object, edit.ref.path[:-2]))
-            if leader and get_at_path(leader.location.inherited, edit.ref.path[-2:]):
-                self._move_beside(edit, leader)
-                if edit.json not in edit_set["changes"]:
-                    edit_set["unchanged"].append(edit.json)
+    def keep_inherited(self, edits: Sequence[_Edit]) -> Iterator[_Edit]:
+        """Move changes into the block that ends a preset or fallback, and yield its other amounts.
+
+        A change in a patch stays there, because the patch overrides the Helm values.
+        """
+        in_values = (edit for edit in edits if edit.json["helmValue"])
+        for own in group_by(in_values, lambda edit: (edit.ref.object, edit.ref.path[:-2])).values():
+            leader = next((edit for edit in own if edit.location.inherited), own[0])
+            changes = {edit.ref.path[-2:]: edit for edit in own}
+            for section, amounts in leader.location.inherited.items():
+                for name, value in amounts.items():
+                    edit = changes.get((section, name)) or leader.repeat((section, name), value)
+                    self._move_beside(edit, leader)
+                    if edit not in own:
+                        yield edit
 
     def _move_beside(self, edit: _Edit, leader: _Edit) -> None:
         """Send an edit to the block of Helm values that `leader` writes."""

@@ -2,6 +2,7 @@
 
 import json
 import re
+from itertools import product
 
 import pytest
 
@@ -101,8 +102,8 @@ class Release:
 def read_amounts_to_keep(text):
     """Return the listed amounts, by Helm value."""
     values = {}
-    for block, fields in re.findall(r"For `(\S+)`, they are now (.*?`)\.", " ".join(text.split())):
-        for field in re.findall("`(.*?)`", fields):
+    for blocks, fields in re.findall(r"For (`.*?`), they are now (.*?`)\.", " ".join(text.split())):
+        for block, field in product(re.findall("`(.*?)`", blocks), re.findall("`(.*?)`", fields)):
             [(section, amounts)] = parse_if_text(field).items()
             values |= {f"{block}.{section}.{name}": amount for name, amount in amounts.items()}
     return values
@@ -111,7 +112,7 @@ def read_amounts_to_keep(text):
 def list_blocks(finding):
     """Return the Helm values that the help and the notes name."""
     texts = [finding["help"], *(note["message"] for note in finding["related"])]
-    return set(re.findall(r"`(store\.\S+)`", " ".join(texts)))
+    return set(re.findall(r"`(store\.[\w.-]+)`", " ".join(texts)))
 
 
 def add_changes(amounts, changes):
@@ -178,6 +179,35 @@ def test_advice_of_explain_keeps_the_other_amounts(repository, qoslint, findings
     assert release.render() == add_changes(before, changes)
 
 
+HELM_RELEASE = """\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: store, namespace: shop}
+spec:
+  chart: {spec: {chart: ./chart, sourceRef: {kind: GitRepository, name: flux-system}}}
+  values: {store: {}}
+  postRenderers:
+    - kustomize:
+        patches:
+          - target: {kind: Pod}
+            patch: |
+              - {op: replace, path: /spec/containers/0/resources/requests/memory, value: 140Mi}
+              - {op: remove, path: /spec/containers/0/resources/limits/ephemeral-storage}
+"""
+
+
+def test_explain_edits_a_patch_and_keeps_the_amounts_that_it_needs(repository, qoslint):
+    chart = type(repository)(repository.root / "chart")
+    Release(chart, "{limits: {cpu: 1, memory: 1Gi}}", CHARTS["preset"][1], {})
+    repository.write({"deploy/release.yaml": HELM_RELEASE, ".qoslint.yaml": GUARANTEED}).commit()
+
+    _, advice = qoslint("explain", "store").stdout.split("To make it Guaranteed")
+
+    assert " resources.requests.memory: 192Mi" in advice
+    assert "store.server.resources.requests.memory: 128Mi" in advice
+    assert "store.server.resources.limits.ephemeral-storage: 2Gi" in advice
+
+
 def test_editing_the_value_that_a_fallback_reads_needs_no_other_amounts(repository, findings):
     Release(repository, *CHARTS["fallback"]).add_policy(LIMIT_RANGE)
     found = findings({}, rule="QOS203")
@@ -237,7 +267,6 @@ def test_environments_with_different_presets_each_get_their_own_amounts(reposito
 
     [finding] = findings(files, rule="QOS802")
 
-    assert "do not set `store.setup.resources` in a shared values file" in finding["help"]
     assert "Pod shop/store in prod, they are now `requests: {memory: 8Gi}`." in finding["help"]
     assert "Pod shop/store in dev, they are now `requests: {memory: 1Gi}`." in finding["help"]
 

@@ -427,7 +427,7 @@ def index_edit_sets(pod: PodExplanation) -> dict[str, EditSetJson]:
 def iter_edits(pod: PodExplanation) -> Iterator[EditJson]:
     """Yield each edit of a pod, whether it is advised or tried with --what-if."""
     for edit_set in index_edit_sets(pod).values():
-        yield from (*edit_set["changes"], *edit_set["unchanged"], *edit_set["defaults"])
+        yield from (*edit_set["changes"], *edit_set["defaults"])
     if pod["whatIf"]:
         yield from pod["whatIf"]["changes"]
 

@@ -140,16 +140,14 @@ def serialize_edit_set(
         change = serialize_edit(edit, workload)
         change["after"] = None if edit.path in placeholders else _restore_spelling(edit, workload)
         changes.append(change)
-    unchanged, defaults = [], []
+    defaults = []
     for edit in _iter_unchanged(edits, workload):
-        if workload.is_declared((*workload.spec_path, *edit.path)):
-            if workload.object.document.source.rendered:
-                unchanged.append(serialize_edit(edit, workload))
-        elif workload.built and workload.is_settable(edit.path):
+        is_declared = workload.is_declared((*workload.spec_path, *edit.path))
+        if not is_declared and workload.built and workload.is_settable(edit.path):
             defaults.append(serialize_edit(edit, workload))
     return {
         "changes": changes,
-        "unchanged": unchanged,
+        "unchanged": [],
         "defaults": defaults,
         "sharers": [],
         "caution": None,
@@ -176,7 +174,7 @@ def _restore_spelling(edit: TemplateEdit, workload: Workload) -> str | None:
 def _iter_unchanged(edits: Sequence[TemplateEdit], workload: Workload) -> Iterator[TemplateEdit]:
     """Yield the other requests and limits of each edited block.
 
-    Many charts and operators use their defaults only while `resources` is empty. Setting one field
+    Many operators use their defaults only while `resources` is empty. Setting one field
     would then drop the others, so the advice must repeat them.
     """
     edited = [edit.path for edit in edits]

@@ -174,8 +174,8 @@ def _restore_spelling(edit: TemplateEdit, workload: Workload) -> str | None:
 def _iter_unchanged(edits: Sequence[TemplateEdit], workload: Workload) -> Iterator[TemplateEdit]:
     """Yield the other requests and limits of each edited block.
 
-    Many operators use their defaults only while `resources` is empty. Setting one field
-    would then drop the others, so the advice must repeat them.
+    Many operators use their defaults only while `resources` is empty. Setting one field would then
+    drop the others, so the advice must repeat them.
     """
     edited = [edit.path for edit in edits]
     blocks = dict.fromkeys(path[:-2] for path in edited if path[-3:-2] == ("resources",))

@@ -147,7 +147,8 @@ class AutoscalerTarget:
         if obj.kind != "HelmRelease":
             return []
         objects = self.cluster.inventory.by_deployer.get((obj.id.source, obj.id.document), [])
-        is_known = objects and objects[0].route == obj.route and self._is_fully_rendered(objects[0])
+        has_same_route = objects and objects[0].route.ends == obj.route.ends
+        is_known = has_same_route and self._is_fully_rendered(objects[0])
         return objects if is_known else []
 
     def _is_release_complete(self) -> bool:

@@ -26,7 +26,7 @@ from qoslint.cluster.manifests.operators import find_kind_problem
 from qoslint.cluster.manifests.selectors import build_pod_selector
 from qoslint.config.charts import ConfiguredCharts, assign_charts, parse_charts
 from qoslint.config.clusters import ClusterEntry, parse_clusters
-from qoslint.config.file import ConfigFile, locate_config_refs
+from qoslint.config.file import ConfigFile, locate_config_refs, read_config_documents
 from qoslint.config.lookup import ProjectInputs
 from qoslint.config.plugins import PluginRegistry
 from qoslint.config.rules import RuleSettings, parse_rules
@@ -46,7 +46,7 @@ from qoslint.renderers.target import CommandSpec, RenderTarget
 from qoslint.source.document import Document
 from qoslint.source.exclusion import rebase_pattern
 from qoslint.source.locations import locate_refs
-from qoslint.source.paths import is_under_any
+from qoslint.source.paths import PathSet, is_under_any
 
 DEFAULT_HEADROOM = 15
 
@@ -77,6 +77,8 @@ class Config(NamedTuple):
     """See `ConfiguredCharts.fields`."""
     node_documents: tuple[Document, ...] = ()
     """The profiles that --node describes."""
+    profile_documents: tuple[Document, ...] = ()
+    """The files that `nodes` lists."""
     has_node_option: bool = False
     """Whether --node chose the profiles. A cluster without one of them is then not ranked."""
     usage: tuple[str, ...] = ()
@@ -97,8 +99,9 @@ class Config(NamedTuple):
 
     @property
     def extra_documents(self) -> tuple[Document, ...]:
-        """The documents of --node and of the snapshots, which results can refer to."""
-        return (*self.node_documents, *(item.document for item in self.snapshots.values()))
+        """The documents of node profiles and snapshots, which results can refer to."""
+        snapshots = (item.document for item in self.snapshots.values())
+        return (*self.profile_documents, *self.node_documents, *snapshots)
 
     @property
     def external_context(self) -> tuple[ExternalContext, ...]:
@@ -176,9 +179,16 @@ def load_config(
         cluster_entries=tuple(path for path, _ in cluster_entries),
         chart_fields=charts.fields,
         snapshots=snapshots.by_name,
+        profile_documents=tuple(_read_profile_files(file, clusters)),
         headroom=file.data.get("headroom", DEFAULT_HEADROOM),
     )
     return _add_stdin_and_context(config, project)
+
+
+def _read_profile_files(file: ConfigFile, clusters: Sequence[ClusterSpec]) -> Iterator[Document]:
+    refs = (node.ref for spec in clusters for node in spec.nodes)
+    for name in sorted({ref.object.source for ref in refs if not ref.path}):
+        yield from read_config_documents(file.at_origin().root / name, name)
 
 
 def _build_render_options(
@@ -189,6 +199,7 @@ def _build_render_options(
     charts: ConfiguredCharts,
 ) -> RenderOptions:
     path_clusters = clusters if _has_only_path_clusters(clusters) else ()
+    listed = [path for spec in clusters if spec.declared for path in spec.paths]
     destinations = []
     for spec in clusters:
         # A cluster without paths gets its targets from GitOps, where its name is the destination.
@@ -206,6 +217,7 @@ def _build_render_options(
         declared_clusters=frozenset(name for name, spec in destinations if spec.declared),
         project_directory=project.directory or ".",
         cluster_paths=tuple(path for spec in clusters for path in spec.required_paths),
+        listed_paths=PathSet.from_paths(listed),
         revisions=tuple(file.data.get("revisions", ())),
         argo_clusters=tuple(_iter_argo_clusters(file, entries)),
         exclude=tuple(_parse_exclude(file)),
@@ -344,16 +356,18 @@ def _add_stdin_and_context(config: Config, project: ProjectInputs) -> Config:
     return config._replace(clusters=tuple(clusters), stdin=project.stdin, context_paths=paths)
 
 
-def _find_cluster_version(clusters: Sequence[ClusterSpec], file: str) -> str:
+def _find_cluster_version(clusters: Sequence[ClusterSpec], file: str, listed: str = "") -> str:
     """Return the Kubernetes version of the cluster that owns `file`, or of the first.
 
-    A file outside all `paths` is owned by the cluster that one of its directories is named after.
+    A file outside all `paths` is owned by the cluster that one of its directories is named after,
+    or else by the cluster that has the `listed` directory which the file deploys.
     """
     owners = [spec for spec in clusters if is_under_any(spec.paths, file)]
     if not any(spec.declared for spec in owners):
         directories = file.split("/")[:-1]
         namesakes = [spec for spec in clusters if spec.declared and spec.name in directories]
-        owners = namesakes or owners
+        listing = [spec for spec in clusters if listed and is_under_any(spec.paths, listed)]
+        owners = namesakes or listing or owners
     return (owners or clusters)[0].kubernetes
 
 

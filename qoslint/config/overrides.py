@@ -278,8 +278,7 @@ def _override_file(
         # As with `helm template`, the release belongs to none of the configured clusters.
         data.pop("charts", None)
         data.pop("commands", None)
-        if data.pop("clusters", None):
-            data.pop("expect", None)
+        data.pop("clusters", None)
     if version:
         try:
             data["kubernetes"] = str(KubernetesVersion.parse(version))

@@ -327,10 +327,10 @@ class ReferenceReader:
             if obj.group == "source.toolkit.fluxcd.io":
                 provider = Provider(obj, obj.target.name)
                 sources[obj.kind, obj.name].append((obj.namespace, obj.route, provider))
-        routes = {str(target.route): target.route for target in plan.targets}
+        routes = group_by({item.route for item in plan.targets}, lambda route: str(route.ends))
         for item in plan.gitops_objects:
-            route = routes.get(item.place.route, Route(item.place.file))
-            sources[item.kind, item.name].append((item.namespace, route, Provider(route.file)))
+            for route in routes.get(item.place.route, [Route(item.place.file)]):
+                sources[item.kind, item.name].append((item.namespace, route, Provider(route.file)))
         return sources
 
     def _iter_variable_references(self) -> Iterator[Reference]:

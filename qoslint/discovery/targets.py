@@ -31,6 +31,7 @@ from qoslint.source.document import (
     Source,
 )
 from qoslint.source.locations import FileSourceMap
+from qoslint.source.paths import PathSet
 from qoslint.source.remote import RemoteSource
 
 PartKey: TypeAlias = tuple[str, str]
@@ -103,13 +104,14 @@ class TargetStatus(NamedTuple):
     @property
     def document(self) -> Document:
         """An empty document, to which findings about the target as a whole can refer."""
-        file, variant, destination = self.route
+        file, variant, destination, listed = self.route
         source_id = f"{self.name}, {self.route}"
         info = RenderInfo(
             self.name,
             FileSourceMap({source_id: file}),
             variant=variant,
             destination=destination,
+            listed=listed,
             declared_by=self.declared_by,
         )
         return Document(Source(source_id, file, "", info), 0, 1, {})
@@ -130,6 +132,11 @@ class Part(NamedTuple):
     def may_test_for(self, groups: Collection[str]) -> bool:
         """Return whether the output may depend on the CRDs of one of the API groups."""
         return self.tested_groups is None or not self.tested_groups.isdisjoint(groups)
+
+    def may_build(self, kinds: Iterable[str], paths: PathSet) -> bool:
+        """Return whether a target may render objects of the kinds from files under the paths."""
+        inputs = self.target.inputs if self.target else ()
+        return paths.contains_any(inputs) and self.summary.has_any_kind(kinds)
 
     @property
     def file(self) -> str:

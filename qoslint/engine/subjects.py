@@ -312,7 +312,7 @@ def _collect_patches(run: CheckInput, uses: Iterable[PatchUse]) -> Iterator[Chec
 def collect_unmatched_expectations(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield each entry of `expect` that selects no pod, if the whole project is selected."""
     document = run.config.file.document if run.config.file else None
-    if document is None or not run.is_whole_project:
+    if document is None or not run.is_whole_project or run.config.directory is None:
         return
     config = ObjectId(document.source.id, document.number, ())
     entries = run.config.clusters[0].expectations

@@ -225,7 +225,7 @@ class BaseEvidence:
         for target in after.targets:
             if _has_unknown_path(target) and after.graph.is_deployed(target.route):
                 return False  # Such a target may deploy what seems to be left out.
-        if failure.missing_paths and before.graph.routes.get(route):
+        if failure.missing_paths and before.graph.routes.get(route.ends):
             readers = {old.route.file for old in before.targets if route.file in old.inputs}
             if readers <= {route.file}:
                 return False  # It is a root that looks unused only because of the missing path.
@@ -276,7 +276,7 @@ class BaseEvidence:
             name = self._files.translate_name(name, route.file)
         namesakes = self._old_targets.get(name, ())
         for old in namesakes:
-            if old.route == old_route:
+            if old.route.ends == old_route.ends:
                 return old
         # A namesake that the head still has, as in another cluster, is another target.
         return next((old for old in namesakes if (name, old.route) not in self._head_names), None)

@@ -42,7 +42,7 @@ from qoslint.renderers.target import (
     UnresolvedRelease,
     UnresolvedTarget,
 )
-from qoslint.source.document import ApplyMethod, Document, RemoteDependency, Source
+from qoslint.source.document import ApplyMethod, Document, ListedDirectory, RemoteDependency, Source
 from qoslint.source.recorder import Recorder
 
 _Target = TypeVar("_Target", bound=RenderTarget | UnresolvedTarget)
@@ -54,6 +54,7 @@ _OMITTED_DOCUMENT = Document(Source("", "", ""), 0, 0, None)
 register_constant("Document", _OMITTED_DOCUMENT)
 register_types(RenderTarget, UnresolvedTarget, Notice, NoticeKind, FileLine, RemoteDependency)
 register_types(ChartSpec, Overlay, DirectorySpec, InlineSpec, ValuesLayer, UnreadReason)
+register_types(ListedDirectory)
 register_types(ApplicationPart, ApplyMethod, MissingPath, Substitution, UnresolvedRelease)
 
 
@@ -135,7 +136,8 @@ def _restore_unresolved(outline: UnresolvedTarget, full: UnresolvedTarget) -> Un
 
 def _build_outline_key(outline: RenderTarget | UnresolvedTarget) -> object:
     namespace = outline.namespace if isinstance(outline, RenderTarget) else None
-    return outline.name, outline.route, outline.line, outline.declared_by, namespace, outline.digest
+    route = outline.route.ends
+    return outline.name, route, outline.line, outline.declared_by, namespace, outline.digest
 
 
 def _to_outline(item: object) -> object:

@@ -48,6 +48,7 @@ def add_destination(
         deployer_name=owner.name,
         declared_by=(owner.document.source.id, owner.document.number),
         variant=parent.variant,
+        listed=parent.listed,
         destination=parent.destination if destination in ("", IN_CLUSTER) else destination,
     )
 

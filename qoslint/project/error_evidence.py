@@ -100,8 +100,7 @@ class ErrorEvidence:
 
     def _drop_stated_version(self, evidence: Evidence, route: Route) -> Evidence:
         """Remove the doubt about the Kubernetes version, if a cluster of the route states one."""
-        router = self._state.selector.router
-        specs = filter(None, map(router.find_spec, router.find_names(route)))
+        specs = self._state.selector.router.list_specs(route)
         if not any(spec.is_version_stated for spec in specs):
             return evidence
         doubts = (item for item in evidence.doubts if item.kind is not DoubtKind.ASSUMED_VERSION)

@@ -12,6 +12,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
+from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.cluster.manifests.kinds import CONTEXT_KINDS
+from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.config.loader import Config
 from qoslint.core.errors import UsageError
 from qoslint.core.gaps import Gap, GapCause
@@ -133,7 +136,11 @@ def _rename_documents(
 
 
 def replace_with_trusted_context(
-    discovery: Discovery, config: Config, kind_filter: KindFilter, shared: SharedRenders
+    discovery: Discovery,
+    own_tree: WorkTree,
+    config: Config,
+    kind_filter: KindFilter,
+    shared: SharedRenders,
 ) -> Discovery:
     """Take the `context` files that GitOps does not deploy from the revision of --config-from."""
     origin = config.file.origin if config.file else None
@@ -146,14 +153,21 @@ def replace_with_trusted_context(
     tree = WorkTree(origin)
 
     fetcher = Fetcher(tree, (), config.as_base().rendering, "missing", shared.waiting)
-    options = config.rendering._replace(mounts=fetcher.mounts)
+    any_context = PathSet.from_paths(paths)
+    options = config.rendering._replace(mounts=fetcher.mounts, wanted=any_context, listed_bases=())
+    # A kustomization anywhere in the project may include the context.
+    project = [path for path in [config.directory] if path and os.path.lexists(origin / path)]
     while True:
-        scanner = Scanner(tree, paths, kind_filter, options, shared)
-        if not fetcher.fetch_missing(scanner.discover()):
+        scanner = Scanner(tree, [*paths, *project], kind_filter, options, shared)
+        builds = [
+            part.key
+            for part in scanner.discover().plan.skipped
+            if part.may_build(CONTEXT_KINDS, any_context)
+        ]
+        if not fetcher.fetch_missing(scanner.load(builds)):
             break
     trusted = scanner.describe()
     fetcher.finish(trusted)
-    any_context = PathSet.from_paths(paths)
     scopes = [
         (PathSet.from_paths(spec.paths), PathSet.from_paths(spec.context))
         for spec in config.clusters
@@ -168,6 +182,14 @@ def replace_with_trusted_context(
             and all(context.contains(file) for own, context in scopes if own.contains(file))
         )
 
+    # Only an edit of the context itself makes the gate check the change's own version too.
+    files = filter(any_context.contains, {*trusted.files, *discovery.files})
+    if any(tree.identify(file) != own_tree.identify(file) for file in files):
+        outdated = set(_iter_included(discovery, config, any_context))
+        kept = [item for item in discovery.documents if item not in outdated]
+        restored = map(_detach_document, _iter_included(trusted, config, any_context))
+        discovery = discovery._replace(documents=(*kept, *restored))
+
     def replace_context(own: Iterable[_Item], base: Iterable[_Item]) -> tuple[_Item, ...]:
         kept = [item for item in own if not is_context(item)]
         return (*kept, *filter(is_context, base))
@@ -177,3 +199,26 @@ def replace_with_trusted_context(
         releases=replace_context(discovery.releases, trusted.releases),
         invalid=replace_context(discovery.invalid, trusted.invalid),
     )
+
+
+def _iter_included(discovery: Discovery, config: Config, context: PathSet) -> Iterator[Document]:
+    """Yield the context objects that are built from the paths, but not for a checked cluster."""
+    router = ClusterRouter(config.clusters, discovery.plan.graph, discovery.plan.detected_variants)
+    for document in discovery.documents:
+        route = document.source.route
+        is_checked = router.list_specs(route) and not router.is_standalone(route)
+        if is_checked or context.contains(route.file):
+            continue
+        if any(
+            obj.kind in CONTEXT_KINDS and obj.is_under(context) for obj in iter_objects(document)
+        ):
+            yield document
+
+
+def _detach_document(document: Document) -> Document:
+    """Give a rendered document an id that the same build at another revision does not have."""
+    source = document.source
+    assert source.rendered is not None
+    source_id = f"{source.id}, trusted"
+    rendered = source.rendered._replace(source_map=FileSourceMap({source_id: source.path}))
+    return replace(document, source=source._replace(id=source_id, rendered=rendered))

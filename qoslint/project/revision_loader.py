@@ -13,7 +13,9 @@ from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part
 from qoslint.project.external_context import read_external_context, replace_with_trusted_context
 from qoslint.project.fetching import Fetcher, FetchMode
+from qoslint.project.installations.cluster_inputs import add_cluster_inputs
 from qoslint.project.run_spec import RunSpec
+from qoslint.renderers.options import RenderOptions
 from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import WorkTree
@@ -44,18 +46,30 @@ class RevisionLoader:
     def discover(self) -> Discovery:
         """Find all targets and their clusters, with the remote sources that are fetched so far."""
         config, named = self.run_spec.config, self.run_spec.selection.paths
-        paths = [*named, *config.context_paths]
+        configured = config.local_context if config.is_release else []
         if config.directory is not None:
-            project_paths = (config.directory, *config.rendering.cluster_paths)
-            paths += (path for path in project_paths if os.path.lexists(self.tree.root / path))
-        options = config.rendering._replace(
+            configured = [config.directory, *config.rendering.cluster_paths]
+        paths = [*named, *config.context_paths]
+        paths += (path for path in configured if os.path.lexists(self.tree.root / path))
+
+        def create_scanner(options: RenderOptions) -> Scanner:
+            return Scanner(
+                self.tree, paths, self._kind_filter, options, self.shared, frozenset(named)
+            )
+
+        options = first = config.rendering._replace(
             mounts=self.fetcher.mounts, wanted=self._wanted, remotes=self._remotes
         )
-        self.scanner = Scanner(
-            self.tree, paths, self._kind_filter, options, self.shared, frozenset(named)
-        )
+        if any(spec.is_namespace_stated for spec in config.clusters):
+            first = options._replace(wanted=PathSet.from_paths(()))  # Render each chart only once.
+        self.scanner = create_scanner(first)
         self._read_external_context()
-        self._update(self.scanner.discover())
+        found = self.scanner.discover()
+        self._options = add_cluster_inputs(options, config, found.plan)
+        if self._options != first:
+            self.scanner = create_scanner(self._options)
+            found = self.scanner.discover()
+        self._update(found)
         return self.discovery
 
     def keep_assumed_remotes(self, base: Discovery) -> None:
@@ -104,8 +118,10 @@ class RevisionLoader:
 
     def use_trusted_context(self) -> Discovery:
         """Return what is loaded, with the `context` files from the revision of --config-from."""
-        config = self.run_spec.config
-        return replace_with_trusted_context(self.discovery, config, self._kind_filter, self.shared)
+        config = self.run_spec.config._replace(rendering=self._options)
+        return replace_with_trusted_context(
+            self.discovery, self.tree, config, self._kind_filter, self.shared
+        )
 
 
 def _find_assumed_remotes(discovery: Discovery) -> dict[str, str]:

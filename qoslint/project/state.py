@@ -12,9 +12,10 @@ from qoslint.analysis.expectations.unmatched import report_unknown_clusters
 from qoslint.cluster.admission.assumptions import report_assumptions
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, restrict_cluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.admission.summary import compute_coverage
+from qoslint.cluster.admission.summary import compute_coverage, find_unassigned_objects
 from qoslint.cluster.assembly.cluster import report_missing_namespaces
-from qoslint.cluster.assembly.inventory import Inventory
+from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
+from qoslint.cluster.assembly.scopes import is_scope_object
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
 from qoslint.core.errors import require_known
@@ -23,9 +24,13 @@ from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.span import FieldPath
 from qoslint.discovery.plan.skipped_values import read_chart_defaults
 from qoslint.discovery.result import Discovery, PatchAudit, UnreadValue
+from qoslint.project.gaps.declared import (
+    find_unmet_paths,
+    iter_unassigned_gaps,
+    iter_unread_entries,
+)
 from qoslint.project.gaps.grouping import group_gaps
 from qoslint.project.gaps.inputs import (
-    build_file_gap,
     iter_file_gaps,
     iter_output_gaps,
     iter_submodule_gaps,
@@ -37,7 +42,9 @@ from qoslint.project.gaps.objects import (
     iter_workload_gaps,
 )
 from qoslint.project.installations.context_namespaces import (
-    list_passed_context,
+    list_namespaced_context,
+    report_configured_context,
+    report_shared_charts,
     report_unapplied_context,
 )
 from qoslint.project.installations.settings import Installations
@@ -150,19 +157,44 @@ class ProjectState:
     @cached_property
     def passed_context(self) -> list[KubeObject]:
         """The LimitRanges and quotas that --context adds."""
-        return list_passed_context(self.config, self.inventory)
+        return list_namespaced_context(self.config.option_context, self.inventory)
 
     @cached_property
     def unapplied_context(self) -> Notice | None:
-        """The notice that --context does not apply to a workload because a namespace is missing."""
-        return report_unapplied_context(
-            self.passed_context, self.installations, self.clusters, self.charts_in_usage_remedy
-        )
+        """The notice that context does not apply to a workload because a namespace is missing."""
+        arguments = self.installations, self.clusters, self.charts_in_usage_remedy
+        about_option = report_unapplied_context(self.passed_context, *arguments)
+        return about_option or report_configured_context(self.inventory, *arguments)
 
     @cached_property
     def counts(self) -> Coverage:
         """The coverage of the selection, without its gaps."""
-        return compute_coverage(self.selected, self.inventory, self.clusters)
+        return compute_coverage(self.selected, self.inventory, self.clusters, self._unassigned)
+
+    @cached_property
+    def _selected_items(self) -> list[InventoryItem]:
+        documents = frozenset(self.selected.documents)
+        return [item for item in self.inventory.items if item.object.document in documents]
+
+    @cached_property
+    def _unassigned(self) -> list[KubeObject]:
+        workloads = [item for item in self._selected_items if item.workloads]
+        return find_unassigned_objects(workloads, self.clusters)
+
+    def _iter_configuration_gaps(self) -> Iterator[Gap]:
+        router, plan, tree = self.selector.router, self.discovery.plan, self.loader.tree
+        items = [i for i in self._selected_items if i.workloads or is_scope_object(i.object)]
+        unmet = find_unmet_paths([item.object for item in items], plan, router)
+        unassigned = self._unassigned
+        if self.selection.change:  # A change is also told about a LimitRange, quota or class.
+            objects = find_unassigned_objects(items, self.all_clusters)
+            unassigned = [obj for obj in objects if not router.list_specs(obj.route)]
+        explained = set(chain(*unmet.values()))
+        yield from unmet
+        yield from iter_unassigned_gaps(
+            (obj for obj in unassigned if obj not in explained), plan, tree
+        )
+        yield from iter_unread_entries(self.config, self.discovery, tree)
 
     @cached_property
     def gaps(self) -> tuple[Gap, ...]:
@@ -178,9 +210,8 @@ class ProjectState:
             *iter_output_gaps(selected),
             *iter_file_gaps(selected, self.discovery, tree),
             *iter_workload_gaps(clusters),
+            *self._iter_configuration_gaps(),
         ]
-        for file in dict.fromkeys(self.counts.unassigned_files):
-            gaps.append(build_file_gap(GapCause.NO_CLUSTER, file, tree))
         settings = chain(
             iter_stray_setting_gaps(clusters),
             iter_data_setting_gaps(selected, self.inventory, clusters),
@@ -218,6 +249,7 @@ class ProjectState:
             *self.selected.notices,
             *filter(self.selector.has_cluster_notice, cluster_notices),
             *report_missing_namespaces(clusters),
+            *report_shared_charts(self.installations, self.clusters),
             *report_assumptions(self.clusters, self.unapplied_context),
         )
 
@@ -305,6 +337,7 @@ def _report_missing_context(state: ProjectState) -> Iterator[Remark]:
     has_context = (
         config.directory
         or config.context_paths
+        or config.local_context
         or config.external_context
         or config.snapshots
         or is_export

@@ -15,6 +15,7 @@ from qoslint.remote.references import RemoteChart
 from qoslint.remote.store import Mounts
 from qoslint.renderers.records import ArgoCluster, HelmParameter, RendererMode
 from qoslint.renderers.target import RenderTarget
+from qoslint.source.document import Route
 from qoslint.source.paths import PathSet
 
 _DEFAULT_KUBERNETES = "1.36"
@@ -88,10 +89,12 @@ class RenderOptions(NamedTuple):
     renderer: RendererMode = "auto"
     helm_version: str = ""
     """The required version, such as `3.19.0`; "" accepts any supported one."""
-    kubernetes: Callable[[str], str] = lambda file: _DEFAULT_KUBERNETES
-    """A function from a file to the Kubernetes version of its cluster."""
+    kubernetes: Callable[..., str] = lambda *paths: _DEFAULT_KUBERNETES
+    """A function from a file, and any listed directory that it deploys, to their version."""
     release_namespace: str | None = None
     """The namespace of a chart for which neither a deployer nor `charts` states one, if known."""
+    cluster_namespaces: Mapping[Route, str] = MappingProxyType({})
+    """The namespaces that the clusters of such charts state, which take precedence."""
     remotes: Mapping[str, str] = MappingProxyType({})
     """The directories of vendored repositories and charts, by URL."""
     charts: Mapping[str, tuple[ChartEnvironment, ...]] = MappingProxyType({})
@@ -120,6 +123,10 @@ class RenderOptions(NamedTuple):
     project_directory: str = "."
     cluster_paths: tuple[str, ...] = ()
     """The paths that the configuration assigns to clusters."""
+    listed_paths: PathSet = PathSet(frozenset())
+    """Those of `cluster_paths` that are under `paths`, and not `context` or `charts`."""
+    listed_bases: tuple[RenderTarget, ...] = ()
+    """The Kustomize bases that clusters deploy without an overlay."""
     cache: Path | None = None
     """The cache directory; None disables the cache."""
     fetch: FetchOptions = FetchOptions()

@@ -19,10 +19,12 @@ from qoslint.renderers.errors import RenderError
 from qoslint.renderers.parsing import ParsedFile
 from qoslint.renderers.records import ChartSpec, HelmParameter, Overlay, PatchResult, ValuesLayer
 from qoslint.source.document import (
+    NOT_LISTED,
     ApplyMethod,
     Document,
     DocumentKey,
     InvalidDocument,
+    ListedDirectory,
     LocationQuery,
     RemoteDependency,
     Route,
@@ -134,10 +136,11 @@ class TargetDeclaration:
     """The kind of the GitOps object that deploys the target; "" for a standalone target."""
     deployer_name: str = ""
     destination: str = ""
+    listed: ListedDirectory = NOT_LISTED
     declared_by: DocumentKey | None = None
     """The GitOps object that deploys the target."""
     is_configured: bool = False
-    """Whether it is a chart environment or command that the user defined."""
+    """Whether it is a chart environment, command or listed base that the user defined."""
     doubts: Doubts = ()
     """Why the deployer may get another output, or may succeed where qoslint fails."""
     digest: str = ""
@@ -198,7 +201,7 @@ class RenderTarget(TargetDeclaration):
     @property
     def route(self) -> Route:
         """The route by which the output reaches a cluster."""
-        return Route(self.file, self.variant, self.destination)
+        return Route(self.file, self.variant, self.destination, self.listed)
 
     @property
     def id(self) -> str:
@@ -295,7 +298,7 @@ class UnresolvedTarget(TargetDeclaration):
     @property
     def route(self) -> Route:
         """The route by which the output would reach a cluster."""
-        return Route(self.files[0], self.variant, self.destination)
+        return Route(self.files[0], self.variant, self.destination, self.listed)
 
     @property
     def files(self) -> tuple[str, ...]:

@@ -76,6 +76,17 @@ class ApplyMethod(StrEnum):
     """Argo CD's `managedNamespaceMetadata`, which adds to the metadata of a Namespace."""
 
 
+class ListedDirectory(NamedTuple):
+    """A directory under a cluster's `paths` that an entry point outside all `paths` deploys."""
+
+    path: str = ""
+    destination: str = ""
+    """Where the directory is deployed; see `Route`."""
+
+
+NOT_LISTED = ListedDirectory()
+
+
 class RenderInfo(NamedTuple):
     """The provenance of a rendered text."""
 
@@ -124,6 +135,7 @@ class RenderInfo(NamedTuple):
     """
     unsubstituted: str = ""
     """For a Flux Kustomization, its output before `postBuild`."""
+    listed: ListedDirectory = NOT_LISTED
 
 
 class Route(NamedTuple):
@@ -135,6 +147,13 @@ class Route(NamedTuple):
     """The environment, if `file` is a chart that is rendered for several."""
     destination: str = ""
     """The last cluster name or server URL in the chain; "" for the cluster that holds `file`."""
+    listed: ListedDirectory = NOT_LISTED
+    """The first listed directory in the chain, which can join a cluster without its siblings."""
+
+    @property
+    def ends(self) -> Route:
+        """The route as Argo CD and Flux see it, whatever the configuration lists."""
+        return Route(self.file, self.variant, self.destination)
 
 
 class Source(NamedTuple):
@@ -164,8 +183,9 @@ class Source(NamedTuple):
     @property
     def route(self) -> Route:
         """The route by which the objects in the text reach a cluster."""
-        info = self.rendered
-        return _build_route(self.path, info.variant, info.destination) if info else Route(self.path)
+        if info := self.rendered:
+            return _build_route(self.path, info.variant, info.destination, info.listed)
+        return Route(self.path)
 
 
 _build_route = lru_cache(maxsize=4096)(Route)  # Every cluster asks for the route of every object.

@@ -37,6 +37,7 @@ def compute_coverage(
     discovery: Discovery,
     inventory: Inventory,
     clusters: Sequence[EvaluatedCluster],
+    unassigned: Iterable[KubeObject],
 ) -> Coverage:
     """Count the files, objects and pod templates of a run by status. The caller adds the gaps."""
     checked = frozenset(discovery.documents)  # A path can select a part of a build.
@@ -46,7 +47,6 @@ def compute_coverage(
         item for item in inventory.items if item.workloads and item.object.document in checked
     ]
     workloads = [evaluated for cluster in clusters for evaluated in cluster.workloads]
-    unassigned = _find_unassigned_files(workload_items, clusters)
     pods = Counter(get_pod_status(item) for item in workloads if not item.workload.is_unmodeled)
     return Coverage(
         files=len(discovery.files),
@@ -57,7 +57,7 @@ def compute_coverage(
         workloads=sum(len(item.workloads) for item in workload_items),
         targets=discovery.plan.target_count,
         unrendered=Counter(str(entry.reason) for entry in discovery.plan.unrendered),
-        unassigned_files=tuple(unassigned),
+        unassigned_files=tuple(obj.file for obj in unassigned),
         pods=dict(sorted(pods.items())),
         admission_unknown=sum(
             entry.admitted is None and get_pod_status(entry) != UNKNOWN for entry in workloads
@@ -67,10 +67,10 @@ def compute_coverage(
     )
 
 
-def _find_unassigned_files(
+def find_unassigned_objects(
     items: Sequence[InventoryItem], clusters: Sequence[EvaluatedCluster]
-) -> list[str]:
-    """Return the file of each workload object that no cluster accounts for."""
+) -> list[KubeObject]:
+    """Return the objects that no cluster accounts for."""
     evaluated: set[KubeObject] = set()
     owned: set[KubeObject] = set()
     context_paths: list[str] = []
@@ -85,15 +85,16 @@ def _find_unassigned_files(
         return []  # The usual case, which need not compare contents.
 
     context = PathSet.from_paths(context_paths)
-    contents = {item.content_id() for item in items if item.object in evaluated}
-    files = []
+    contents = {(i.content_id(), i.object.namespace) for i in items if i.object in evaluated}
+    objects = []
     for item in remaining:
-        if item.object in owned or context.contains(item.object.file):
+        obj = item.object
+        if obj in owned or context.contains_any((obj.file, obj.origin_file)):
             continue
         # A duplicate of an evaluated workload counts as evaluated.
-        if item.content_id() not in contents:
-            files.append(item.object.file)
-    return files
+        if (item.content_id(), obj.namespace) not in contents:
+            objects.append(obj)
+    return objects
 
 
 def get_pod_status(evaluated: EvaluatedWorkload) -> str:

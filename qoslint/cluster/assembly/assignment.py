@@ -2,7 +2,8 @@
 
 The first of these that applies decides:
 
-1. A cluster has the target under its configured `paths`.
+1. A cluster has the target under its configured `paths`: its entry point or, if that is outside
+   all `paths`, its directory.
 2. An Argo CD or Flux entry point deploys it. Configured `paths` add to the cluster of the entry
    point. They replace a guessed cluster only if every configured cluster has `paths`.
 3. A configured cluster has the name of its variant.
@@ -21,6 +22,7 @@ from qoslint.cluster.assembly.members import (
     ClusterMembers,
     Placement,
     add_context,
+    add_included_context,
     collect_members,
     list_configured_context,
 )
@@ -67,6 +69,7 @@ class ClusterRouter:
         }
         """The configured names of the clusters of the graph to which `paths` add members."""
         self._names = {spec.name for spec in specs if spec.declared}
+        self._keys = {spec.name: key for key, spec in self.declared.items()}
         self._by_path: dict[str, list[ClusterSpec]] = defaultdict(list)
         for spec in specs:
             if spec.declared and spec.paths:
@@ -75,6 +78,7 @@ class ClusterRouter:
         self.find_names = cache(self._find_names)
         self.find_configured = cache(self._find_configured)
         self._find_listed = cache(self._match_paths)
+        self._find_meant = cache(self._find_meant_clusters)
         self.find_detected = cache(self._find_detected)
         self.find_placements = cache(self._find_placements)
 
@@ -90,13 +94,18 @@ class ClusterRouter:
             return frozenset([Placement("standalone"), Placement("variant", words)])
         configured = [Placement("configured", name) for name in self.find_configured(route)]
         detected = [Placement("detected", name) for name in self.find_detected(route)]
-        return frozenset(configured + detected)
+        former = [Placement("former", name) for name in self.find_former(route)]
+        return frozenset(configured + detected + former)
 
     def find_spec(self, name: str) -> ClusterSpec | None:
         """Return the settings of a cluster or variant, or None if it is not checked."""
         *_, last = self._specs
         named = (spec for spec in self._specs if spec.name == name)
         return next(named, None if last.declared else last)
+
+    def list_specs(self, route: Route) -> list[ClusterSpec]:
+        """Return the settings of the clusters, or of the variant, in which a route is checked."""
+        return list(filter(None, map(self.find_spec, sorted(self.find_names(route)))))
 
     def is_standalone(self, route: Route) -> bool:
         """Return whether a route ends in no cluster."""
@@ -127,8 +136,9 @@ class ClusterRouter:
     def name_variant(self, variant: str) -> str:
         """Return the name of a variant, which differs from those of all clusters."""
         name = variant or DEFAULT_VARIANT
-        spec = self.declared.get(name)
-        if spec and not spec.paths and name not in self._graph.evidence:
+        key = self._keys.get(name, name)
+        spec = self.declared.get(key)
+        if spec and not spec.paths and self._graph.evidence.keys().isdisjoint((name, key)):
             return MadeUpName(name) if spec.name == name and not variant else spec.name
         if not variant and (self._graph.evidence or self._by_path):
             name = STANDALONE
@@ -156,7 +166,51 @@ class ClusterRouter:
         adopter = self.declared.get(self._find_adopted_variant(route))
         if not names and adopter and adopter.paths:
             names.add(adopter.name)
+        if not names and route.listed.path:
+            names.update(self._match_listed_directory(route))
         return frozenset(names)
+
+    def iter_entries(self, file: str) -> Iterator[tuple[ClusterSpec, str]]:
+        """Yield each entry of `paths` that contains a file or directory, after its cluster."""
+        for path in (file, *iter_parents(file), "."):
+            yield from ((spec, path) for spec in self._by_path.get(path, ()) if path in spec.paths)
+
+    def _match_listed_directory(self, route: Route) -> set[str]:
+        """Return the clusters that list a directory of the route, and mean this deployer of it."""
+        directory, destination = route.listed
+        homes = self.find_homes(Route(route.file, route.variant, destination))
+        deployments = self._graph.deployments.get(directory, ())
+        names = set()
+        for spec, path in self.iter_entries(directory):
+            has_own_deployer = any(spec.name in self._find_listed(item) for item in deployments)
+            if not has_own_deployer and homes <= self._find_meant(spec.name, path):
+                names.add(spec.name)
+        # Each of these clusters may mean another of the deployers.
+        return set() if len(names) > 1 and len(deployments) > 1 else names
+
+    def find_homes(self, route: Route) -> frozenset[str]:
+        """Return the clusters of the graph that a route ends in, or else its variant."""
+        return self._graph.find_clusters(route) or frozenset([self._graph.variants.find(route)])
+
+    def _find_meant_clusters(self, name: str, path: str) -> set[str]:
+        """Return the clusters of the graph that a configured cluster means by listing `path`.
+
+        If several deploy the path, its name, `destination` or listed entry points must choose.
+        """
+        graph, key = self._graph, self._keys.get(name, name)
+        directories = filter(PathSet.from_paths([path]).contains, graph.deployments)
+        routes = {route for directory in directories for route in graph.deployments[directory]}
+        active = set(filter(graph.find_clusters, routes)) or routes
+        homes = {home for route in active for home in self.find_homes(route)}
+        if len(homes) > 1 or key != name:
+            own = [route for route in graph.routes if name in self._find_listed(route)]
+            homes &= {key}.union(*map(graph.find_clusters, own))
+        return {home for home in homes if home == key or home not in self.declared}
+
+    def find_former(self, route: Route) -> frozenset[str]:
+        """Return the clusters of the graph that keep a listed directory only as their context."""
+        has_moved = route.listed.path and self._find_listed(route)
+        return self._graph.find_clusters(route) if has_moved else frozenset()
 
     def _is_environment_of(self, spec: ClusterSpec, route: Route) -> bool:
         """Return whether a cluster gets this render, of a chart that may have several."""
@@ -177,8 +231,9 @@ class ClusterRouter:
         if found := graph.find_clusters(route):
             return found
         # An environment under `charts` or `commands` names its cluster.
-        if route.variant in graph.evidence and self.has_stated_variant(route):
-            return frozenset([route.variant])
+        named = self._keys.get(route.variant, route.variant)
+        if named in graph.evidence and self.has_stated_variant(route):
+            return frozenset([named])
         return frozenset([self._find_adopted_variant(route)]).intersection(graph.evidence)
 
     def _find_adopted_variant(self, route: Route) -> str:
@@ -189,7 +244,7 @@ class ClusterRouter:
         if self._graph.find_clusters(route) or self._graph.is_ignored(route):
             return ""
         variant = self._graph.variants.find(route)
-        names = [f"{STANDALONE}/{variant}", variant]
+        names = [f"{STANDALONE}/{variant}", variant, self._keys.get(variant, variant)]
         if not self._graph.evidence:  # `production` would share the context of the variant `prod`.
             names += (
                 name for name in self.declared if split_variant(name) == split_variant(variant)
@@ -201,7 +256,7 @@ def assign_members(
     specs: Sequence[ClusterSpec],
     inventory: Inventory,
     router: ClusterRouter,
-    context_paths: Iterable[str] = (),
+    context_paths: Sequence[str] = (),
 ) -> Iterator[tuple[ClusterSpec, ClusterMembers]]:
     """Yield the spec and members of each cluster, and then of each variant.
 
@@ -215,7 +270,11 @@ def assign_members(
         groups = [*_add_detected(groups, specs, items, router, inventory)]
     for spec, members in groups:
         context = (*list_configured_context(spec, inventory), *extra)
-        yield spec, add_context(members, context, spec.namespace)
+        members = add_context(members, context, spec.namespace)
+        named = PathSet.from_paths({*spec.context, *context_paths} - {"."})
+        for entry in sorted(named.paths):
+            members = add_included_context(members, entry, named, inventory, spec.namespace)
+        yield spec, members
 
     names = [members.name for _, members in groups]
     for name, spec in router.declared.items():
@@ -282,6 +341,7 @@ def _add_detected(
     by_name = {spec.name: spec for spec in specs[:-1]}
     context = PathSet.from_paths(path for spec in specs for path in spec.context)
     by_cluster: dict[str, list[InventoryItem]] = defaultdict(list)
+    former: dict[str, list[InventoryItem]] = defaultdict(list)
     unassigned = []
     for item in items:
         is_context = item.object.file != STDIN and context.contains(item.object.file)
@@ -289,6 +349,8 @@ def _add_detected(
             continue
         for cluster in router.find_detected(item.route):
             by_cluster[cluster].append(item)
+        for cluster in router.find_former(item.route):
+            former[cluster].append(item)
         if router.is_standalone(item.route):
             unassigned.append(item)
     standalone = StandaloneTargets(unassigned, graph, router.is_standalone)
@@ -314,6 +376,9 @@ def _add_detected(
         name = router.name_cluster(cluster)
         spec = by_name.get(name, specs[-1])
         members = _collect_cluster(spec._replace(name=name), cluster, by_cluster, router, graph)
+        for _, home in members.placements:
+            members = add_context(members, former[str(home)], spec.namespace)
+            members = _place(members, router, *members.placements, Placement("former", home))
         yield spec, standalone.add_possible(members, cluster)
     unlisted = specs[-1]._replace(context=by_name.get(STANDALONE, specs[-1]).context)
     for variant in sorted(variants, key=router.name_variant):

@@ -12,7 +12,7 @@ from operator import attrgetter
 from typing import Any, TypeAlias
 
 from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
-from qoslint.cluster.manifests.kinds import KindRegistry, WorkloadKind
+from qoslint.cluster.manifests.kinds import CONTEXT_KINDS, KindRegistry, WorkloadKind
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey, iter_objects
 from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
 from qoslint.core.fields import as_str, get_str
@@ -23,6 +23,7 @@ from qoslint.discovery.layout import RepositoryLayout
 from qoslint.discovery.patches import PatchedObject
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Plan, TargetStatus
+from qoslint.renderers.kustomize.references import walk_includes
 from qoslint.source.document import Document, DocumentKey, Route, Source
 from qoslint.source.text_fields import find_field_values
 from qoslint.source.worktree import STDIN
@@ -137,6 +138,7 @@ class Inventory:
         self._kinds = kinds
         self._read_text = read_text
         self._list_unbuilt_names = cache(self._search_unbuilt_names)
+        self.list_included = cache(self._list_included)
         self._interner = interner = ValueInterner()
         plan = discovery.plan
         all_items = []
@@ -225,6 +227,30 @@ class Inventory:
         for start, end in sorted(self._find_range(path) for path in paths):
             yield from self.items[max(start, next_index) : end]
             next_index = max(next_index, end)
+
+    def _list_included(self, path: str) -> list[InventoryItem]:
+        """Return the context objects that targets outside `path` build from what is under it."""
+        entry = self.graph.drop_entry_directories([path])
+        included = set(walk_includes(entry.paths, self.layout.kustomizations))
+        items = []
+        for item in self.items:
+            obj = item.object
+            if obj.kind not in CONTEXT_KINDS or entry.contains(obj.file):
+                continue
+            if entry.contains(obj.origin_file) or (
+                obj.origin_file in included and obj.is_under(entry)
+            ):
+                items.append(item)
+        return items
+
+    def find_build(self, obj: KubeObject) -> str:
+        """Return the directory that is rendered to an object, or else the object's file."""
+        return self._directories.get((obj.target.name, obj.route)) or obj.file
+
+    @cached_property
+    def _directories(self) -> Mapping[tuple[str, Route], str]:
+        targets = filter(None, (item.definition for item in self.targets))
+        return {(target.name, target.route): target.directory for target in targets}
 
     def _find_range(self, path: str) -> tuple[int, int]:
         if path in (".", ""):

@@ -22,8 +22,12 @@ from qoslint.cluster.assembly.names import get_shown_name
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import Notice, Remark
+from qoslint.core.gaps import Gap, GapCause
+from qoslint.core.grouping import group_by
+from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.roots import ClusterEvidence
 from qoslint.source.document import Route
+from qoslint.source.paths import PathSet
 from qoslint.source.worktree import STDIN
 
 _MAX_LISTED = 3
@@ -32,7 +36,7 @@ _MAX_LISTED = 3
 class Placement(NamedTuple):
     """Where a route ends: in a named cluster, in a variant with certain words, or in no cluster."""
 
-    kind: Literal["configured", "detected", "variant", "standalone"]
+    kind: Literal["configured", "detected", "former", "variant", "standalone"]
     name: str | frozenset[str] = ""
 
 
@@ -153,6 +157,57 @@ def add_context(
         neighbors=tuple(obj for obj in members.neighbors if obj.target not in targets),
         possible=tuple(obj for obj in members.possible if obj not in objects),
     )
+
+
+def add_included_context(
+    members: ClusterMembers, entry: str, named: PathSet, inventory: Inventory, namespace: str
+) -> ClusterMembers:
+    """Apply the objects that are written under an entry of context, but built from elsewhere.
+
+    A build that is `named` as context too, or is among the members, takes precedence. If the builds
+    disagree about an object, none of them applies, and the members get a gap.
+    """
+    items = inventory.list_included(entry)
+    variants = {
+        item: inventory.graph.variants.find(Route(item.object.origin_file)) for item in items
+    }
+    if len(set(variants.values()) - {""}) > 1:  # A directory must not merge its environments.
+        items = [item for item in items if variants[item] in ("", members.name)]
+    applied, conflicting = [], []
+    for copies in group_by(items, lambda item: item.object.origin_file).values():
+        if any(named.contains(item.object.file) for item in copies):
+            continue
+        listed = [item for item in copies if inventory.find_build(item.object) in named.paths]
+        chosen = listed or [item for item in copies if members.contains(item.route)] or copies
+        for rivals in group_by(
+            chosen, lambda item: (item.object.kind, item.object.namespace)
+        ).values():
+            builds = group_by(rivals, lambda item: (item.object.target, item.route))
+            if len({frozenset(map(_identify_effect, build)) for build in builds.values()}) == 1:
+                applied += rivals
+            else:
+                conflicting += rivals
+    if conflicting and members.workloads:
+        gap = _report_builds(entry, conflicting, inventory)
+        members = members._replace(notices=(*members.notices, gap))
+    return add_context(members, applied, namespace)
+
+
+def _identify_effect(item: InventoryItem) -> object:
+    """Identify an object without the labels and annotations that overlays add to everything."""
+    obj = item.object
+    fields = {(key, item.interner.intern(obj.data[key])) for key in obj.data.keys() - {"metadata"}}
+    return obj.name, frozenset(obj.labels.items() if item.is_namespace else fields)
+
+
+def _report_builds(entry: str, items: Sequence[InventoryItem], inventory: Inventory) -> Gap:
+    obj, builds = items[0].object, sorted({inventory.find_build(item.object) for item in items})
+    message = (
+        f"{obj.kind} {obj.name} from {entry} is not applied, because it differs between the "
+        f"builds of {join_truncated(builds)}."
+    )
+    remedy = f"Replace {entry} under `context` or --context with the one that your cluster runs."
+    return Gap(GapCause.MISSING_CONTEXT, entry, message=message, remedy=remedy)
 
 
 def add_snapshot(

@@ -72,9 +72,13 @@ class DeploymentGraph(NamedTuple):
     """The clusters whose name or members rest on the names of directories."""
     left_out: Mapping[Route, str] = MappingProxyType({})
     """The entry points that a guess takes for unused, each with the reason."""
+    deployments: Mapping[str, Collection[Route]] = MappingProxyType({})
+    """For each directory that deployers name, the ends of their routes."""
 
     def find_clusters(self, route: Route) -> frozenset[str]:
         """Return the names of the clusters that a route ends in."""
+        if route.listed.path:
+            route = route.ends
         if route in self.routes:
             return self.routes[route]
         directory = find_enclosing(route.file, self.directories)
@@ -140,10 +144,13 @@ def build_graph(
 ) -> DeploymentGraph:
     """Assign each route of `targets` to clusters. `registered` comes from cluster Secrets."""
     entries: dict[Route, list[Target]] = defaultdict(list)
+    deployments: dict[str, list[Route]] = {}
     for target in targets:
         has_no_source = isinstance(target, RenderTarget) and target.is_namespace_metadata
         if target.deployer and not has_no_source:
-            entries[target.route._replace(destination="")].append(target)
+            entries[Route(target.route.file, target.variant)].append(target)
+            if target.directory:
+                deployments.setdefault(target.directory, []).append(target.route.ends)
 
     # A file that a failed build would have deployed only looks like an entry point.
     parents: dict[Route, list[Route]] = {}
@@ -155,7 +162,7 @@ def build_graph(
             candidates[entry] = group
     active, left_out = select_entry_points(candidates, parents, variants)
 
-    graph = DeploymentGraph(variants=variants)
+    graph = DeploymentGraph(variants=variants, deployments=deployments)
     if any(map(_is_local_deployment, chain.from_iterable(active.values()))):
         aliases = _index_servers(registered)
         graph = graph._replace(aliases=aliases, hub=aliases.get(IN_CLUSTER, IN_CLUSTER))
@@ -231,8 +238,8 @@ def _add_destinations(
     def add_targets(entry: Route) -> None:
         for target in entries[entry]:
             names = (_name_destination(graph, target.destination, home) for home in routes[entry])
-            routes[target.route] = frozenset(names)
-            for name in routes[target.route]:
+            routes[target.route.ends] = frozenset(names)
+            for name in routes[target.route.ends]:
                 text = f"destination of {target.name}"
                 evidence.setdefault(name, ClusterEvidence(text, text, _label_placeholder(name)))
 
@@ -249,10 +256,10 @@ def _add_destinations(
     # A failed build that includes an entry point is applied to the entry point's cluster.
     for entry in graph.routes:
         for reader in failed.readers.get(entry.file, ()):
-            routes.setdefault(reader.route, routes[entry])
+            routes.setdefault(reader.route.ends, routes[entry])
     # An inactive entry point deploys nothing, even from inside the directory of a cluster.
     for target in chain.from_iterable(entries.values()):
-        routes.setdefault(target.route, frozenset())
+        routes.setdefault(target.route.ends, frozenset())
     return graph._replace(evidence=dict(sorted(evidence.items())), routes=routes)
 
 
@@ -287,7 +294,8 @@ def _iter_managed(graph: DeploymentGraph, targets: Iterable[Target]) -> Iterator
 
 
 def _list_parent_routes(file: str, readers: Mapping[str, Sequence[RenderTarget]]) -> list[Route]:
-    return [item.route for item in readers.get(file, ()) if item.deployer and item.file != file]
+    builds = readers.get(file, ())
+    return [item.route.ends for item in builds if item.deployer and item.file != file]
 
 
 def _is_local_deployment(target: Target) -> bool:

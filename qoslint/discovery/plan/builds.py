@@ -392,7 +392,7 @@ class Builds:
         for name, outlines in contents.objects:
             source_id = target.get_source_id(name)
             self.declarers[source_id] = part.key
-            place = Place(target.file, source_id, str(target.route))
+            place = Place(target.file, source_id, str(target.route.ends))
             parse = cache(partial(self._parse_objects, part, name))
             for index, outline in enumerate(outlines):
                 # A redacted text does not show an edit to data, and a ResourceSet has the inputs.

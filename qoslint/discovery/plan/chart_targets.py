@@ -41,25 +41,13 @@ def iter_root_charts(
             continue
         environments = options.charts.get(directory, ())
         file, name = posixpath.join(directory, CHART_FILE), str(content["name"])
-        chart = ChartSpec(
-            directory,
-            derive_release_name(name),
-            options.release_namespace or "default",
-            options.kubernetes(file),
-        )
+        chart = ChartSpec(directory, derive_release_name(name), "default", options.kubernetes(file))
         for environment in environments:
             title = environment.name_target(directory)
-            placed = _add_namespace(environment, options)
-            yield _build_environment_target(title, placed, chart, file, read)
+            yield _build_environment_target(title, environment, chart, file, read)
         if not environments and not _is_subchart(directory, charts):
             spec = chart._replace(is_standalone=True)
-            yield RenderTarget(
-                directory or file,
-                file,
-                spec,
-                namespace=options.release_namespace,
-                assumed_release=chart.release,
-            )
+            yield RenderTarget(directory or file, file, spec, assumed_release=chart.release)
 
 
 def resolve_remote_releases(
@@ -80,20 +68,21 @@ def resolve_remote_releases(
         if directory is None and not declaration and not may_fetch:
             raise UsageError(f"chart {chart.name} is not in the cache; pass --fetch")
         spec = ChartSpec(
-            directory or "",
-            derive_release_name(chart.name),
-            options.release_namespace or "default",
-            options.kubernetes(file),
+            directory or "", derive_release_name(chart.name), "default", options.kubernetes(file)
         )
-        placed = _add_namespace(environment, options)
-        target = _build_environment_target(name, placed, spec, file, repository.read)
+        target = _build_environment_target(name, environment, spec, file, repository.read)
         if directory is None and isinstance(target, RenderTarget):
             target = _describe_missing_chart(release, target, repository)
         yield replace(target, destination=destination)
 
 
-def _add_namespace(environment: ChartEnvironment, options: RenderOptions) -> ChartEnvironment:
-    return environment._replace(namespace=environment.namespace or options.release_namespace)
+def add_release_namespace(target: RenderTarget, options: RenderOptions) -> RenderTarget:
+    """Give a chart that has no namespace that of its cluster, or else the assumed one."""
+    if target.deployer or target.namespace or not isinstance(target.spec, ChartSpec):
+        return target
+    if namespace := options.cluster_namespaces.get(target.route, options.release_namespace):
+        return replace(target, namespace=namespace, spec=target.spec._replace(namespace=namespace))
+    return target
 
 
 def _describe_missing_chart(

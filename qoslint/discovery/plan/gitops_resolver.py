@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from qoslint.core.cache import Cache
 from qoslint.core.fields import as_mapping
+from qoslint.core.findings import Remark
 from qoslint.core.package_data import hash_own_code
 from qoslint.core.serialization import register_types
 from qoslint.gitops.argocd.options import (
@@ -43,7 +44,7 @@ from qoslint.rendering.checkout import Checkout
 from qoslint.rendering.renderers import Renderers
 from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.attributes import has_git_crypt
-from qoslint.source.document import Document
+from qoslint.source.document import Document, ListedDirectory
 from qoslint.source.git_metadata import (
     is_sparse_checkout,
     list_checked_revisions,
@@ -115,7 +116,7 @@ class GitOpsResolver:
             resolve_flux_targets(objects, repository, rows),
             resolve_k3s_targets(objects, repository, rows),
         ):
-            yield self._add_cluster_version(resolution, names)
+            yield self._add_cluster_version(self._mark_listed(resolution), names)
 
     def resolve_release_files(self, files: Sequence[str], claimed: Collection[str]) -> FileReleases:
         """Resolve helmfiles and `fleet.yaml` files, except the files `claimed` by a command."""
@@ -128,7 +129,8 @@ class GitOpsResolver:
         else:
             items = self.rows.resolve([(("releases", files, sorted(claimed)), resolve)])
         *resolutions, found = items
-        versioned = tuple(self._add_cluster_version(item, {}) for item in resolutions)
+        marked = map(self._mark_listed, resolutions)
+        versioned = tuple(self._add_cluster_version(item, {}) for item in marked)
         return FileReleases(versioned, found.resolved_files, found.templated_charts)
 
     def _iter_releases(self, files: Sequence[str], claimed: Collection[str]) -> Iterator[object]:
@@ -144,6 +146,15 @@ class GitOpsResolver:
             (), frozenset(helmfiles.resolved_files), tuple(helmfiles.templated_charts.items())
         )
 
+    def _mark_listed(self, target: TargetResolution) -> TargetResolution:
+        """Record where a route from outside all configured `paths` first enters them."""
+        if isinstance(target, Remark) or target.listed.path or not target.directory:
+            return target
+        paths = self._options.listed_paths
+        if not paths.contains(target.directory) or paths.contains(target.route.file):
+            return target
+        return replace(target, listed=ListedDirectory(target.directory, target.destination))
+
     def _add_cluster_version(
         self, target: TargetResolution, names: Mapping[str, str]
     ) -> TargetResolution:
@@ -154,7 +165,8 @@ class GitOpsResolver:
         local = (target.variant, *reversed(target.file.split("/")))
         remote = (target.destination, names.get(target.destination, ""))
         versions = map(self._options.cluster_versions.get, remote if target.destination else local)
-        version = next(filter(None, versions), self._options.kubernetes(target.file))
+        by_path = self._options.kubernetes(target.file, target.listed.path)
+        version = next(filter(None, versions), by_path)
         return replace(
             target, spec=target.spec._replace(kubernetes=target.spec.kubernetes or version)
         )

@@ -54,6 +54,7 @@ def build_values_documents(
                 (*target.files, *list_values_files(target.release.layers)),
                 variant=target.variant,
                 destination=target.destination,
+                listed=target.listed,
                 declared_by=target.declared_by,
             )
             key = f"{target.name}: values, {target.file}:{target.line}, {target.route}"

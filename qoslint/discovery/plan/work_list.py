@@ -44,7 +44,11 @@ from qoslint.discovery.inference.graph import DeploymentGraph, FailedInputs, bui
 from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.discovery.layout import CHART_FILE, RepositoryLayout
 from qoslint.discovery.plan.builds import Builds, DiscoveryNeeds
-from qoslint.discovery.plan.chart_targets import iter_root_charts, resolve_remote_releases
+from qoslint.discovery.plan.chart_targets import (
+    add_release_namespace,
+    iter_root_charts,
+    resolve_remote_releases,
+)
 from qoslint.discovery.plan.crds import CustomApis, list_custom_apis
 from qoslint.discovery.plan.gitops_resolver import (
     FileReleases,
@@ -206,7 +210,8 @@ class WorkList:
             iter_root_charts(layout.charts, options, checkout.read_text)
         )
         overlays = [
-            *_iter_root_overlays(layout.kustomizations, layout.kustomization_files, tree, variants)
+            *_iter_root_overlays(layout.kustomizations, layout.kustomization_files, tree, variants),
+            *options.listed_bases,
         ]
         installable = {chart.directory: layout.charts[chart.directory] for chart in charts}
 
@@ -653,7 +658,8 @@ class WorkList:
         return self._render([_lift_load_restriction(root) for root in roots])
 
     def _render(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
-        return self._builds.describe([*map(self._custom_apis.apply, targets)])
+        placed = (add_release_namespace(target, self._options) for target in targets)
+        return self._builds.describe([*map(self._custom_apis.apply, placed)])
 
     def _render_standalone(
         self,
@@ -842,7 +848,10 @@ def _deduplicate_targets(resolutions: Iterable[TargetResolution]) -> Iterator[Ta
         first = by_id.setdefault(resolution.id, resolution)
         if first is resolution:
             yield resolution
-        elif replace(first, declared_by=resolution.declared_by) != resolution:
+        elif (
+            replace(first, declared_by=resolution.declared_by, listed=resolution.listed)
+            != resolution
+        ):
             message = f"{first.declared_at.file} declares the same name in the same cluster"
             advice = _RENAME
             if first.declared_at == resolution.declared_at and first.deployer == "Kustomization":

@@ -31,6 +31,7 @@ from qoslint.core.gaps import Gap, GapCause, GapGroup
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated, join_with_and, join_with_or
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
+from qoslint.source.annotated_yaml import format_flow_value
 from qoslint.source.exclusion import format_exclude_option
 from qoslint.source.paths import PathSet, iter_parents
 
@@ -128,6 +129,7 @@ def _fill_template(template: str, gaps: Sequence[Gap], exclusions: Exclusions) -
         "names": join_with_and,
         "tools": join_with_or,
         "unknown": partial(join_truncated, limit=1),
+        "clusters": lambda names: ", ".join(format_flow_value({"name": name}) for name in names),
         "kinds": _format_kinds_setting,
         "namespaces": _format_namespace_option,
         "fetch": partial(max, key=len),  # The command with more options serves all gaps.

@@ -8,14 +8,14 @@ none                       all state one    a notice that the object applies to 
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
+from itertools import chain
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.config.loader import Config
 from qoslint.core.findings import Notice, NoticeKind
 from qoslint.core.text import join_truncated
 from qoslint.project.installations.settings import Installation, Installations, InstallationSetting
@@ -24,10 +24,11 @@ from qoslint.project.run_spec import RunSpec
 _DEFAULT = "default"
 
 
-def list_passed_context(config: Config, inventory: Inventory) -> list[KubeObject]:
-    """Return the LimitRanges and quotas that --context adds."""
-    paths = [path for path in config.option_context if path != "."]
-    objects = (item.object for item in inventory.iter_under(paths))
+def list_namespaced_context(paths: Iterable[str], inventory: Inventory) -> list[KubeObject]:
+    """Return the LimitRanges and quotas that entries of `context` or --context add."""
+    paths = [path for path in paths if path != "."]
+    items = chain(inventory.iter_under(paths), *map(inventory.list_included, paths))
+    objects = (item.object for item in items)
     return [obj for obj in objects if is_scope_object(obj) and is_namespaced(obj.kind)]
 
 
@@ -75,19 +76,71 @@ def report_unapplied_context(
         return _report_context_without_namespace(context, selected)
     installation, obj = unplaced
     namespaces = _list_namespaces(context)
-    if installation.chart and installation.chart.directory in printed:
-        remedy = (
-            f"In the `charts` setting for {installation.chart.directory or '.'}/, set `namespace` "
-            f"to the one that {obj.kind} {obj.name} runs in."
-        )
-    else:
-        setting = InstallationSetting(installation, namespaces[0])
-        remedy = f"If it runs in {namespaces[0]}: {installations.describe_settings([setting])}"
+    remedy = _describe_remedy(installations, installation, obj, namespaces[0], printed)
     message = (
         f"No LimitRange or quota of --context applies to {obj.kind} {obj.name}, because it states "
         f"no namespace. The context has the namespaces {join_truncated(namespaces)}. {remedy}"
     )
     return Notice(message, kind=NoticeKind.HINT)
+
+
+def report_configured_context(
+    inventory: Inventory,
+    installations: Installations,
+    selected: Sequence[EvaluatedCluster],
+    printed: Container[str],
+) -> Notice | None:
+    """Return a notice if a cluster's `context` reaches no workload, and one has no namespace."""
+    if not any(spec.context for spec in installations.config.clusters):
+        return None
+    for installation, obj in _iter_unplaced(installations, selected):
+        spec = installations.router.find_spec(installation.cluster)
+        namespaces = _list_namespaces(
+            list_namespaced_context(spec.context if spec else (), inventory)
+        )
+        [cluster] = (item for item in selected if item.cluster.name == installation.cluster)
+        if namespaces and not any(item.namespace in namespaces for item in cluster.workloads):
+            remedy = _describe_remedy(installations, installation, obj, namespaces[0], printed)
+            message = (
+                f"No LimitRange or quota under `context` applies to {obj.kind} {obj.name}, because "
+                f"it states no namespace. They apply in {join_truncated(namespaces)}. {remedy}"
+            )
+            return Notice(message, kind=NoticeKind.HINT, concerns_every_change=True)
+    return None
+
+
+def _describe_remedy(
+    installations: Installations,
+    installation: Installation,
+    obj: KubeObject,
+    namespace: str,
+    printed: Container[str],
+) -> str:
+    if installation.chart and installation.chart.directory in printed:
+        return (
+            f"In the `charts` setting for {installation.chart.directory or '.'}/, set `namespace` "
+            f"to the one that {obj.kind} {obj.name} runs in."
+        )
+    setting = InstallationSetting(installation, namespace)
+    return f"If it runs in {namespace}: {installations.describe_settings([setting])}"
+
+
+def report_shared_charts(
+    installations: Installations, selected: Sequence[EvaluatedCluster]
+) -> Iterator[Notice]:
+    """Yield a notice for each chart whose one render cannot have the namespace of each cluster."""
+    stated = {spec.name for spec in installations.config.clusters if spec.namespace != _DEFAULT}
+    if not stated:
+        return
+    unplaced = (
+        item for item, _ in _iter_unplaced(installations, selected) if item.cluster in stated
+    )
+    for chart in sorted({item.chart.directory for item in unplaced if item.chart}):
+        message = (
+            f"The chart in {chart or '.'}/ is checked in the namespace default, because its "
+            f"clusters have different namespaces. {installations.describe_cluster_releases(chart)}"
+        )
+        yield Notice(message, kind=NoticeKind.HINT, concerns_every_change=True)
 
 
 def _list_namespaces(context: Iterable[KubeObject]) -> list[str]:
@@ -103,12 +156,19 @@ def find_unplaced_workload(
     namespaces = _list_namespaces(context)
     if len(namespaces) < 2 or _DEFAULT in namespaces:
         return None
-    workloads = {item.workload for cluster in selected for item in cluster.workloads}
+    return next(_iter_unplaced(installations, selected), None)
+
+
+def _iter_unplaced(
+    installations: Installations, selected: Iterable[EvaluatedCluster]
+) -> Iterator[tuple[Installation, KubeObject]]:
+    """Yield each installation with its first selected workload that states no namespace."""
+    workloads = {item for cluster in selected for item in cluster.workloads}
     for installation in installations.list_without_namespace():
         for item in installation.workloads:
-            if item.workload in workloads and not item.stated_namespace:
-                return installation, item.workload.object
-    return None
+            if item in workloads and not item.stated_namespace:
+                yield installation, item.workload.object
+                break
 
 
 def _report_context_without_namespace(

@@ -24,6 +24,8 @@ from qoslint.core.fields import Fields, as_mapping
 from qoslint.core.gaps import GapCause
 from qoslint.core.grouping import group_by
 from qoslint.core.schema import Json
+from qoslint.discovery.inference.variants import DEFAULT_VARIANT
+from qoslint.discovery.layout import CHART_FILE
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import TargetStatus
 from qoslint.project.installations.chart_entries import (
@@ -36,6 +38,7 @@ from qoslint.project.installations.chart_entries import (
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderResult, RenderTarget
 from qoslint.source.annotated_yaml import format_flow_value
+from qoslint.source.document import Route
 
 _FILE = ".qoslint.yaml"
 
@@ -111,7 +114,7 @@ class Installations:
         found = []
         for installation in self:
             spec = self.router.find_spec(installation.cluster)
-            # A cluster's `namespace` is for its manifests, and not for the release of a chart.
+            # A chart that several clusters share may not get their `namespace`.
             if spec and spec.is_namespace_stated and not installation.chart:
                 continue
             if not all(item.stated_namespace for item in installation.workloads):
@@ -152,6 +155,20 @@ class Installations:
     def describe_chart(self, chart: str) -> str:
         """Return sentences with the `charts` entries of the unlisted chart in a directory."""
         return " ".join(self._describe_charts({chart: self.list_releases(chart)}))
+
+    def describe_cluster_releases(self, chart: str) -> str:
+        """Return sentences with the `charts` entries that give each cluster its own release."""
+        if chart in self.config.rendering.charts:
+            return (
+                f"Under `charts` in {self._file}, give it an environment named after each cluster."
+            )
+        releases = []
+        for release in self.list_releases(chart):
+            variant = "" if release.environment == DEFAULT_VARIANT else release.environment
+            specs = self.router.list_specs(Route(posixpath.join(chart, CHART_FILE), variant))
+            names = [spec.name for spec in specs if spec.declared] or [release.environment]
+            releases += (replace(release, environment=name) for name in names)
+        return " ".join(self._describe_charts({chart: releases}))
 
     def describe_layerings(
         self, layerings: Iterable[Layering], printed: Container[str] = ()

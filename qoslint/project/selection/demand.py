@@ -21,6 +21,7 @@ from qoslint.analysis.autoscaler_targets import (
     list_foreign_workloads,
     list_helm_releases,
 )
+from qoslint.cluster.manifests.kinds import CONTEXT_KINDS
 from qoslint.core.progress import stage
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part
@@ -100,6 +101,8 @@ class _Demand:
         """Return whether a skipped part may change the results for the selected objects."""
         summary = part.summary
         if self.context_paths.contains_any(part.target.files if part.target else [part.file]):
+            return True
+        if part.may_build(CONTEXT_KINDS, self.context_paths):
             return True
         if not self._may_reach_selection(part):
             return False

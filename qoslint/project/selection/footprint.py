@@ -18,7 +18,7 @@ from functools import cache, cached_property, lru_cache
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.spec import build_kind_filter, list_mutator_kinds, list_size_sources
 from qoslint.cluster.manifests.autoscalers import VPA_KIND
-from qoslint.cluster.manifests.kinds import SCOPE_KINDS
+from qoslint.cluster.manifests.kinds import CONTEXT_KINDS, SCOPE_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.config.loader import Config
 from qoslint.discovery.inference.variants import split_variant
@@ -30,7 +30,7 @@ from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import CHART_NAMESPACES, Footprint, may_overlap
 from qoslint.renderers.summary import ANY, ANY_LINK, TargetSummary
 from qoslint.renderers.target import RenderTarget
-from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument
+from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument, is_source_under
 from qoslint.source.paths import PathSet
 
 _NAMESPACE_WIDE_KINDS = ("LimitRange", "ResourceQuota", "Namespace")
@@ -86,7 +86,10 @@ class FootprintReader:
         """Return the footprint of a change to a document, which can reach other clusters."""
         footprint, route = self.read_document(document), document.source.route
         summary = _summarize(document, self._kind_filter)
-        if self._context_paths.contains(route.file) or self.may_apply_anywhere(summary, route):
+        is_context = self._context_paths.contains(route.file)
+        if summary.has_any_kind(CONTEXT_KINDS):
+            is_context = is_source_under(document.source, self._context_paths)
+        if is_context or self.may_apply_anywhere(summary, route):
             return replace(footprint, clusters=frozenset([ANY]))
         return replace(footprint, clusters=footprint.clusters | self.find_related_names(route))
 
@@ -102,6 +105,8 @@ class FootprintReader:
             words = split_variant(graph.variants.find(route))
             related = (item for item in self._variants if _is_nested(words, split_variant(item)))
             return frozenset(map(router.name_variant, related))
+        if former := router.find_former(route):
+            return frozenset(map(router.name_cluster, former | graph.environments))
         # The hub shares context with its environments.
         detected = router.find_detected(route)
         if graph.hub in detected:
@@ -151,7 +156,7 @@ class FootprintReader:
     def is_context(self, document: Document) -> bool:
         """Return whether a document can change the admission of other objects' pods."""
         summary = _summarize(document, self._kind_filter)
-        is_scope = summary.has_any_kind((*SCOPE_KINDS, "Namespace"))
+        is_scope = summary.has_any_kind(CONTEXT_KINDS)
         has_operator_settings = bool(summary.keywords & self.operator_keywords)
         return is_scope or has_operator_settings or self._is_wide(summary, self._wide_kinds)
 

@@ -31,7 +31,7 @@ from qoslint.discovery.targets import Part, TargetStatus
 from qoslint.gitops.objects import find_deploying_kinds
 from qoslint.gitops.releases.file_names import HELMFILE
 from qoslint.project.run_spec import RunSpec
-from qoslint.project.selection.footprint import FootprintReader
+from qoslint.project.selection.footprint import FootprintReader, collect_context_paths
 from qoslint.project.selection.path_filter import PathFilter
 from qoslint.project.selection.types import Selection, get_route
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route
@@ -79,7 +79,9 @@ class Selector:
         """Return whether a route ends in a selected cluster."""
         if self._is_release and route.variant != DEFAULT_VARIANT:
             return False
-        return not self.selection.cluster or self.selection.cluster in self.router.find_names(route)
+        if not self.selection.cluster or self.selection.cluster in self.router.find_names(route):
+            return True
+        return self.has_cluster("") and not self.router.list_specs(route)
 
     def has_document(self, document: AnyDocument) -> bool:
         """Return whether the paths and the change select a document, in whichever cluster."""
@@ -250,7 +252,9 @@ class Selector:
             if self._discovery.plan.graph.is_ignored(route):
                 continue
             # Under the paths, only a failure that predates the change is unselected.
-            may_apply = not self._is_under_paths(item) and self._may_apply_in(route, clusters)
+            is_named = collect_context_paths(self._run_spec.config).contains_any(item.inputs)
+            may_reach = is_named or self._may_apply_in(route, clusters)
+            may_apply = may_reach and not self._is_under_paths(item)
             is_context = may_apply and _has_mention(item, _has_context, read)
             # A target may look standalone only because its deployer is broken.
             if is_context or (has_standalone and _has_mention(item, find_deploying_kinds, read)):

@@ -1,0 +1,106 @@
+"""The gaps that the configuration leaves: what no cluster gets, and entries without effect."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import cache, partial
+
+from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.config.loader import Config
+from qoslint.core.gaps import Gap, GapCause
+from qoslint.core.grouping import group_by
+from qoslint.core.serialization import compute_digest
+from qoslint.core.text import join_truncated, join_with_or
+from qoslint.discovery.result import Discovery
+from qoslint.discovery.targets import Plan
+from qoslint.project.gaps.inputs import build_file_gap
+from qoslint.project.installations.cluster_inputs import list_cluster_inputs
+from qoslint.project.selection.types import name_target
+from qoslint.renderers.target import RenderTarget
+from qoslint.source.worktree import SkipReason, WorkTree
+
+_ADD_CLUSTER = "In .qoslint.yaml, add `{clusters}` to the list under `clusters`."
+
+
+def iter_unassigned_gaps(
+    objects: Iterable[KubeObject], plan: Plan, tree: WorkTree
+) -> Iterator[Gap]:
+    """Yield a gap for each file or target that has some of the objects, which no cluster gets."""
+    targets = {(item.name, item.route): item.definition for item in plan.targets}
+    for key, group in group_by(objects, lambda obj: name_target(obj.document)).items():
+        gap, target = build_file_gap(GapCause.NO_CLUSTER, group[0].file, tree), targets.get(key)
+        if target is None:
+            yield gap
+        elif target.deployer or target.is_configured:
+            yield replace(_build_target_gap(target), digest=_digest_objects(group))
+        else:
+            yield replace(gap, digest=_digest_objects(group))
+
+
+def _build_target_gap(target: RenderTarget) -> Gap:
+    gap = Gap(GapCause.UNLISTED_TARGET, target.name, target.declared_at.file)
+    if target.variant and not target.deployer:
+        return replace(gap, remedy=_ADD_CLUSTER, arguments={"clusters": target.variant})
+    return replace(gap, arguments={"names": target.file})
+
+
+def _digest_objects(objects: Iterable[KubeObject]) -> str:
+    return compute_digest([(obj.namespace, obj.document.text) for obj in objects])
+
+
+def find_unmet_paths(
+    objects: Sequence[KubeObject], plan: Plan, router: ClusterRouter
+) -> dict[Gap, list[KubeObject]]:
+    """Return a gap for each entry of `paths` with the objects under it that its cluster lacks."""
+    lacking: dict[tuple[str, str], list[KubeObject]] = {}
+    inputs = cache(partial(list_cluster_inputs, plan, router))
+    for obj in objects:
+        file = obj.route.listed.path or obj.origin_file
+        # An entry point under the paths decides where its objects go.
+        decided = router.find_names(obj.route).union(
+            spec.name for spec, _ in router.iter_entries(obj.file)
+        )
+        for spec, path in router.iter_entries(file):
+            # A directory that the cluster uses may also have the overlays of other clusters.
+            is_foreign = any(other.declared for other in router.list_specs(obj.route))
+            needed = path if is_foreign else file
+            if spec.name not in decided and needed not in inputs(spec.name):
+                lacking.setdefault((spec.name, needed), []).append(obj)
+    return {_build_path_gap(*key, group, router): group for key, group in lacking.items()}
+
+
+def _build_path_gap(
+    cluster: str, path: str, objects: Sequence[KubeObject], router: ClusterRouter
+) -> Gap:
+    routes = {obj.route for obj in objects}
+    homes = {home for route in routes if route.listed.path for home in router.find_homes(route)}
+    choices = sorted(homes - router.declared.keys() - {""})
+    builds = join_truncated(sorted({obj.target.name for obj in objects}))
+    remedy = (
+        f"In the `paths` of {cluster} in .qoslint.yaml, list what deploys it to {cluster}: an "
+        "overlay, or the file of a root Application or Flux Kustomization. If nothing does, take "
+        "it out of those `paths`."
+    )
+    if len(choices) > 1:
+        settings = join_with_or([f"`destination: {home}`" for home in choices])
+        remedy = f"To say which cluster {cluster} is, add {settings} to its entry in .qoslint.yaml."
+    message = (
+        f"{path} is under the `paths` of cluster {cluster}, but only deployed through {builds}, "
+        "which that cluster does not have."
+    )
+    subject, digest = f"{path} in cluster {cluster}", _digest_objects(objects)
+    return Gap(GapCause.UNUSED_PATH, subject, message=message, remedy=remedy, digest=digest)
+
+
+def iter_unread_entries(config: Config, discovery: Discovery, tree: WorkTree) -> Iterator[Gap]:
+    """Yield a gap for each entry of `context` or `paths` that is skipped for its suffix."""
+    causes = dict.fromkeys(config.rendering.listed_paths.paths, GapCause.UNUSED_PATH)
+    causes |= dict.fromkeys(
+        (*config.local_context, *config.context_paths), GapCause.MISSING_CONTEXT
+    )
+    for file in filter(causes.__contains__, discovery.skipped.get(SkipReason.NOT_YAML, ())):
+        message = f"{file} is not read, because its name does not end in .yaml, .yml or .json."
+        remedy = "Rename the file."
+        yield Gap(causes[file], file, message=message, remedy=remedy, digest=tree.identify(file))

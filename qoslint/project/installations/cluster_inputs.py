@@ -1,0 +1,62 @@
+"""The renders that depend on which targets a configured cluster has.
+
+    clusters: [{name: prod, namespace: shop, paths: [web/base, charts/db]}]
+
+Only the plan shows whether prod already has an overlay of web/base, and which renders of charts/db
+it gets. Discovery therefore runs again, to build the base and to render the chart into shop.
+"""
+
+from __future__ import annotations
+
+import posixpath
+from collections.abc import Iterator
+from functools import cache, partial
+
+from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.config.loader import Config
+from qoslint.discovery.targets import Plan
+from qoslint.renderers.options import RenderOptions
+from qoslint.renderers.records import ChartSpec, Overlay
+from qoslint.renderers.target import RenderTarget
+from qoslint.source.paths import is_under_any, iter_parents
+
+
+def add_cluster_inputs(options: RenderOptions, config: Config, plan: Plan) -> RenderOptions:
+    """Return the options with the bases to build, and the namespaces that clusters give charts."""
+    router = ClusterRouter(config.clusters, plan.graph, plan.detected_variants)
+    namespaces = {}
+    for target in filter(None, (item.definition for item in plan.targets)):
+        if isinstance(target.spec, ChartSpec) and not target.deployer:
+            users = [spec for spec in config.clusters if is_under_any(spec.context, target.file)]
+            specs = [spec for spec in users if spec.declared] or router.list_specs(target.route)
+            is_agreed = len({spec.namespace for spec in specs}) == 1
+            if is_agreed and any(spec.is_namespace_stated for spec in specs):
+                namespaces[target.route] = specs[0].namespace
+    bases = tuple(_iter_listed_bases(plan, router))
+    return options._replace(cluster_namespaces=namespaces, listed_bases=bases)
+
+
+def _iter_listed_bases(plan: Plan, router: ClusterRouter) -> Iterator[RenderTarget]:
+    """Yield a build of each base for the clusters that list it, and get nothing from it yet."""
+    inputs = cache(partial(list_cluster_inputs, plan, router))
+    for file in sorted(plan.layout.kustomization_files):
+        base = posixpath.dirname(file)
+        content = plan.layout.kustomizations.get(base)
+        # If a deployer names the directory, a build without its patches would be a guess.
+        if not content or content.get("kind") == "Component" or base in plan.graph.deployments:
+            continue
+        for spec, path in router.iter_entries(file):
+            if path in (base, file) and base not in inputs(spec.name):
+                name, destination = f"{base} ({spec.name})", spec.destination or spec.name
+                yield RenderTarget(
+                    name, file, Overlay(base), destination=destination, is_configured=True
+                )
+
+
+def list_cluster_inputs(plan: Plan, router: ClusterRouter, cluster: str) -> set[str]:
+    """Return the files that the targets of a cluster read, and all their parent directories."""
+    files: set[str] = set()
+    for target in plan.targets:
+        if cluster in router.find_names(target.route):
+            files.update(target.files, target.inputs)
+    return files.union(*map(iter_parents, files))

@@ -162,7 +162,7 @@ class Installations:
             return (
                 f"Under `charts` in {self._file}, give it an environment named after each cluster."
             )
-        releases = []
+        releases: list[GuessedRelease] = []
         for release in self.list_releases(chart):
             variant = "" if release.environment == DEFAULT_VARIANT else release.environment
             specs = self.router.list_specs(Route(posixpath.join(chart, CHART_FILE), variant))

@@ -1,0 +1,348 @@
+"""What the configuration declares is checked, or the report says that it is not."""
+
+import json
+import re
+from typing import NamedTuple
+
+import pytest
+
+from tests.scenarios.inputs.builders import LIMITS, URL, app, flux
+
+CONFIG = ".qoslint.yaml"
+FITS, TOO_LARGE = "512Mi", "2Gi"
+POD = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: web, namespace: shop}
+spec:
+  containers:
+    - name: app
+      image: app:1
+      resources:
+        limits: {cpu: 1, memory: MEMORY}
+"""
+BARE_POD = POD.replace(", namespace: shop", "")
+TEMPLATE = POD.replace("MEMORY", '"{{ .Values.memory }}"')
+PLAIN = {"web/pod.yaml": POD}
+OVERLAY = {**PLAIN, "web/kustomization.yaml": "resources: [pod.yaml]"}
+CHART = {
+    "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+    "web/values.yaml": "memory: MEMORY",
+    "web/templates/pod.yaml": TEMPLATE,
+}
+BARE_CHART = CHART | {
+    "web/templates/pod.yaml": TEMPLATE.replace("shop", '"{{ .Release.Namespace }}"')
+}
+RELEASE = """\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: web, namespace: shop}
+spec:
+  chart:
+    spec: {chart: web, sourceRef: {kind: GitRepository, name: flux-system, namespace: flux-system}}
+"""
+ARGO = {"argo/apps.yaml": app("web", "web")}
+FLUX = {"flux/apps.yaml": flux("web", "web")}
+FLUX_RELEASE = {"flux/apps.yaml": flux("releases", "releases"), "releases/web.yaml": RELEASE}
+TWO_CLUSTERS = {"argo/apps.yaml": app("eu", "web", "name: eu") + app("us", "web", "name: us")}
+STAGING = {"staging/kustomization.yaml": "resources: [../web]\nnamespace: staging"}
+INCLUDED = {"platform/kustomization.yaml": "resources: [limits.yaml]"}
+
+
+def resize_limit(name, maximum):
+    patch = [{"op": "replace", "path": "/spec/limits/0/max/memory", "value": maximum}]
+    patches = [{"target": {"kind": "LimitRange"}, "patch": json.dumps(patch)}]
+    content = {"resources": ["../platform"], "patches": patches}
+    return {**INCLUDED, f"{name}/kustomization.yaml": json.dumps(content)}
+
+
+def configure(settings, *others):
+    entries = ", ".join((f"{{name: prod, {settings}}}", *others))
+    return f"clusters: [{entries}]\n"
+
+
+LISTED = configure("paths: [web, platform]")
+UNLISTED = configure("paths: [platform]")
+AS_CONTEXT = configure("paths: [web], context: [platform/limits.yaml]")
+BASE_AS_CONTEXT = configure("paths: [web], context: [platform]")
+RELEASE_IN = "charts: [{path: web, environments: {%s: {}}}]"
+TWO_BUILDS = resize_limit("small", "1Gi") | resize_limit("large", "4Gi")
+PATCHED = resize_limit("small", "1Gi") | {"platform/limits.yaml": LIMITS.replace("1Gi", "8Gi")}
+
+ERROR = "QOS203"
+NO_CLUSTER = "in no cluster"
+NO_CLUSTER_FOR_TARGET = "in no cluster of the configuration"
+UNUSED_PATH = "listed in `paths`, but not in that cluster"
+NO_CONTEXT = "LimitRanges, quotas or classes are unavailable"
+
+
+class Row(NamedTuple):
+    files: dict
+    config: str
+    outcome: str
+    options: tuple = ()
+    is_warm: bool = False
+
+
+LAYOUTS = {
+    "plain": PLAIN,
+    "overlay": OVERLAY,
+    "chart": CHART,
+    "plain with Argo CD": PLAIN | ARGO,
+    "overlay with Argo CD": OVERLAY | ARGO,
+    "chart with Argo CD": CHART | ARGO,
+    "plain with Flux": PLAIN | FLUX,
+    "overlay with Flux": OVERLAY | FLUX,
+    "chart with Flux": CHART | FLUX_RELEASE,
+}
+ROWS = {
+    "from the base revision": Row(PLAIN | ARGO, LISTED, ERROR, ("--config-from=HEAD",)),
+    "warm cache": Row(CHART | FLUX_RELEASE, LISTED, ERROR, is_warm=True),
+    "namespace of the Application": Row({"web/pod.yaml": BARE_POD} | ARGO, LISTED, ERROR),
+    "namespace of the Kustomization": Row(
+        {"web/pod.yaml": BARE_POD, "flux/apps.yaml": flux("web", "web", "targetNamespace: shop")},
+        LISTED,
+        ERROR,
+    ),
+    "app of apps": Row(PLAIN | ARGO | {"root.yaml": app("root", "argo")}, LISTED, ERROR),
+    "release in a listed directory": Row(
+        CHART | FLUX_RELEASE, configure("paths: [releases, platform]"), ERROR
+    ),
+    "two destinations": Row(OVERLAY | TWO_CLUSTERS, LISTED, UNUSED_PATH),
+    "chosen destination": Row(
+        PLAIN | TWO_CLUSTERS,
+        configure("paths: [web, platform], destination: eu", "{name: us}"),
+        ERROR,
+    ),
+    "two clusters and two Applications": Row(
+        PLAIN | {"argo/apps.yaml": app("a", "web") + app("b", "web")},
+        configure("paths: [web, platform]", "{name: lab, paths: [web]}"),
+        UNUSED_PATH,
+    ),
+    "deployed to another listed cluster": Row(
+        PLAIN | ARGO, configure("paths: [web, platform]", "{name: lab, paths: [argo]}"), UNUSED_PATH
+    ),
+    "file of an overlay": Row(OVERLAY, configure("paths: [web/pod.yaml, platform]"), UNUSED_PATH),
+    "base": Row(OVERLAY | STAGING, configure("paths: [web, platform]", "{name: staging}"), ERROR),
+    "base of a deployed overlay": Row(
+        OVERLAY | STAGING | {"argo/apps.yaml": app("web", "staging", "name: staging")},
+        configure("paths: [web, platform]", "{name: staging}"),
+        ERROR,
+    ),
+    "LimitRange stays in the detected cluster": Row(
+        PLAIN | {"argo/apps.yaml": app("web", "web") + app("platform", "platform")},
+        configure("paths: [platform]", "{name: standalone}"),
+        ERROR,
+    ),
+    "environment without a cluster": Row(
+        CHART, UNLISTED + RELEASE_IN % "lab", NO_CLUSTER_FOR_TARGET
+    ),
+    "patched context": Row(PLAIN | PATCHED, BASE_AS_CONTEXT, ERROR),
+    "patched context from the base revision": Row(
+        PLAIN | PATCHED, BASE_AS_CONTEXT, ERROR, ("--config-from=HEAD",)
+    ),
+    "deployed context": Row(PLAIN | {"argo/apps.yaml": app("a", "platform")}, AS_CONTEXT, ERROR),
+    "context option": Row(
+        PLAIN | ARGO | INCLUDED, "{}", ERROR, ("--context=platform/limits.yaml",)
+    ),
+    "equal builds of context": Row(
+        PLAIN | TWO_BUILDS | resize_limit("large", "1Gi"), AS_CONTEXT, ERROR
+    ),
+    "conflicting builds of context": Row(PLAIN | TWO_BUILDS, AS_CONTEXT, NO_CONTEXT),
+    "chosen build of context": Row(
+        PLAIN | TWO_BUILDS, configure("paths: [web], context: [small]"), ERROR
+    ),
+    "chosen build of deployed context": Row(
+        PLAIN | TWO_BUILDS | {"argo/apps.yaml": app("a", "small") + app("b", "large")},
+        configure("paths: [web], context: [small]"),
+        ERROR,
+    ),
+    "context with another suffix": Row(
+        PLAIN | {"live.txt": LIMITS}, configure("paths: [web], context: [live.txt]"), NO_CONTEXT
+    ),
+    "environment of a destination": Row(
+        CHART | {"argo/apps.yaml": app("platform", "platform", "name: eu")},
+        configure("destination: eu") + RELEASE_IN % "prod",
+        ERROR,
+    ),
+    "command of a destination": Row(
+        PLAIN | {"argo/apps.yaml": app("platform", "platform", "name: eu")},
+        configure("destination: eu")
+        + "commands: [{file: web/pod.yaml, run: [cat, web/pod.yaml], cluster: prod}]",
+        ERROR,
+        ("--allow-exec",),
+    ),
+    "namespace of the cluster": Row(
+        BARE_CHART, configure("paths: [web, platform], namespace: shop"), ERROR
+    ),
+    "namespace of an environment's cluster": Row(
+        BARE_CHART, configure("paths: [platform], namespace: shop") + RELEASE_IN % "prod", ERROR
+    ),
+    "context with --set": Row(
+        CHART, "context: [platform]\n" + configure("paths: [web]"), ERROR, ("web", "--set=a=b")
+    ),
+}
+for name, layout in LAYOUTS.items():
+    ROWS[f"{name}, listed"] = Row(layout, LISTED, ERROR)
+    ROWS[f"{name}, included context"] = Row(layout | INCLUDED, AS_CONTEXT, ERROR)
+    ROWS[f"{name}, not listed"] = Row(
+        layout, UNLISTED, NO_CLUSTER_FOR_TARGET if "with" in name else NO_CLUSTER
+    )
+
+
+@pytest.fixture(autouse=True)
+def add_origin(history):
+    history.git("remote", "add", "origin", URL)
+
+
+def build_files(files, config, memory=TOO_LARGE):
+    files = {"platform/limits.yaml": LIMITS, **files, CONFIG: config}
+    return {name: text.replace("MEMORY", memory) for name, text in files.items()}
+
+
+def stage(history, files):
+    history.repository.write(files)
+    history.git("add", "--all")
+
+
+def check(history, *options):
+    return json.loads(history.run("check", "-ojson", *options).stdout)
+
+
+def list_outcomes(history, *options):
+    report = check(history, *options)
+    errors = {item["rule"] for item in report["findings"] if item["severity"] == "error"}
+    return errors | {item["cause"] for item in report["coverage"]["unchecked"]}
+
+
+def list_pods(history):
+    return [f"{pod['cluster']}: {pod['namespace']}/{pod['name']}" for pod in check(history)["pods"]]
+
+
+def find_setting(history, pattern):
+    """Return the setting that the default report prints."""
+    return re.search(f"`({pattern}[^`]*)`", " ".join(history.run("check").stdout.split()))[1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("row", ROWS.values(), ids=ROWS)
+def test_rejected_pod_is_reported(history, row):
+    history.commit(build_files(row.files, row.config, FITS))
+    if row.is_warm:
+        assert list_outcomes(history) == set()
+    stage(history, build_files(row.files, row.config))
+    assert list_outcomes(history, "--staged", *row.options) == {row.outcome}
+    assert history.status("check", "--staged", *row.options) == (row.outcome == ERROR)
+    assert history.status("check", "--staged", "--require-complete", *row.options) == 1
+    full_options = [option for option in row.options if not option.startswith("--config-from")]
+    assert list_outcomes(history, *full_options) == {row.outcome}
+
+
+def test_other_directories_of_the_deployer_do_not_join(history):
+    files = {
+        "argo/apps.yaml": app("web", "web") + app("db", "db"),
+        "db/pod.yaml": POD.replace("web", "db"),
+    }
+    history.commit(build_files(PLAIN | files, LISTED, FITS))
+    assert list_pods(history) == ["prod: shop/web"]
+    assert list_outcomes(history, "--cluster=standalone") == {NO_CLUSTER_FOR_TARGET}
+    stage(history, build_files(PLAIN, LISTED, "600Mi"))
+    assert list_outcomes(history, "--staged") == set()
+
+
+@pytest.mark.parametrize(
+    ("files", "paths"),
+    [
+        (OVERLAY | STAGING, "web, staging"),
+        (OVERLAY | STAGING | {"argo/apps.yaml": app("web", "staging")}, "web, argo"),
+        (
+            OVERLAY
+            | STAGING
+            | {
+                "argo/apps.yaml": app("web", "staging"),
+                "lab.yaml": flux("web", "staging", "targetNamespace: lab"),
+            },
+            "staging, argo",
+        ),
+    ],
+)
+def test_nothing_is_deployed_twice(history, files, paths):
+    history.commit(build_files(files, configure(f"paths: [{paths}]")))
+    assert list_pods(history) == ["prod: staging/web"]
+
+
+def test_listed_chart_gets_the_version_of_its_cluster(history):
+    chart = {"web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0, kubeVersion: <1.33.0}"}
+    config = configure("paths: [platform]", "{name: old, paths: [web], kubernetes: '1.32'}")
+    history.commit(build_files(CHART | ARGO | chart, config))
+    assert list_pods(history) == ["old: shop/web"]
+
+
+def test_printed_destination_decides(history):
+    history.commit(build_files(PLAIN | TWO_CLUSTERS, LISTED))
+    setting = find_setting(history, "destination:")
+    history.commit({CONFIG: configure(f"paths: [web, platform], {setting}")})
+    assert list_pods(history) == ["prod: shop/web"]
+
+
+def test_printed_cluster_gets_the_environment(history):
+    history.commit(build_files(CHART, UNLISTED + RELEASE_IN % "lab"))
+    entry = find_setting(history, "{name:")
+    history.commit({CONFIG: configure("paths: [platform]", entry) + RELEASE_IN % "lab"})
+    assert list_pods(history) == ["lab: shop/web"]
+
+
+def test_printed_charts_give_each_cluster_its_namespace(history):
+    config = configure("paths: [web], namespace: shop", "{name: lab, paths: [web], namespace: try}")
+    history.commit(build_files(BARE_CHART, config))
+    history.commit({CONFIG: config + find_setting(history, "charts:")})
+    assert list_pods(history) == ["lab: try/web", "prod: shop/web"]
+    assert "different namespaces" not in json.dumps(check(history))
+
+
+@pytest.mark.parametrize("files", [{"web/pod.yaml": BARE_POD}, BARE_CHART])
+def test_printed_namespace_lets_the_context_apply(history, files):
+    config = "context: [platform]\n"
+    history.commit(build_files(files, config))
+    assert list_outcomes(history) == set()
+    history.commit({CONFIG: config + find_setting(history, "(?:charts|clusters):")})
+    assert list_outcomes(history) == {ERROR}
+
+
+@pytest.mark.parametrize("options", [["--staged"], ["--staged", "--config-from=HEAD"]])
+def test_edit_of_included_context_reaches_the_pods(history, options):
+    history.commit(build_files(PLAIN | INCLUDED, AS_CONTEXT, FITS))
+    stage(history, {"platform/limits.yaml": LIMITS.replace("1Gi", "256Mi")})
+    assert list_outcomes(history, *options) == {ERROR}
+
+
+def test_change_cannot_relax_included_context(history):
+    history.commit(build_files(PLAIN | INCLUDED, AS_CONTEXT, FITS))
+    stage(
+        history,
+        build_files(PLAIN | {"platform/limits.yaml": LIMITS.replace("1Gi", "4Gi")}, AS_CONTEXT),
+    )
+    assert list_outcomes(history, "--staged") == set()
+    assert list_outcomes(history, "--staged", "--config-from=HEAD") == {ERROR}
+
+
+def test_change_is_told_about_a_limit_range_in_no_cluster(history):
+    history.commit(build_files(PLAIN, configure("paths: [web]")))
+    stage(history, {"platform/limits.yaml": LIMITS.replace("1Gi", "256Mi")})
+    assert list_outcomes(history, "--staged") == {NO_CLUSTER}
+
+
+@pytest.mark.parametrize(("scope", "outcomes"), [("", {"QOS101"}), ("clusters: [prod]", set())])
+def test_values_option_keeps_general_expectations(history, scope, outcomes):
+    expect = f"expect: [{{pods: {{name: web}}, qos: BestEffort, {scope}}}]"
+    history.commit(build_files(CHART, LISTED + expect))
+    assert list_outcomes(history, "web", "--set=a=b") == outcomes
+
+
+@pytest.mark.parametrize("options", [[], ["--staged"], ["--staged", "--config-from=HEAD"]])
+def test_profile_file_gets_the_kubelet_rules(history, options):
+    profile = "name: worker\ncapacity: {cpu: 4, memory: 16Gi}\n"
+    history.commit(build_files(PLAIN | {"worker.yaml": profile}, "nodes: [worker.yaml]", FITS))
+    stage(history, {"worker.yaml": profile + "kubelet: {evictionHard: {nodefs.available: 10%}}"})
+    [finding] = check(history, "--select=QOS602", *options)["findings"]
+    assert (finding["severity"], finding["at"]["file"]) == ("error", "worker.yaml")

@@ -19,6 +19,7 @@ from qoslint.project.gaps.inputs import build_file_gap
 from qoslint.project.installations.cluster_inputs import list_cluster_inputs
 from qoslint.project.selection.types import name_target
 from qoslint.renderers.target import RenderTarget
+from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import SkipReason, WorkTree
 
 _ADD_CLUSTER = "In .qoslint.yaml, add `{clusters}` to the list under `clusters`."
@@ -43,6 +44,8 @@ def _build_target_gap(target: RenderTarget) -> Gap:
     gap = Gap(GapCause.UNLISTED_TARGET, target.name, target.declared_at.file)
     if target.variant and not target.deployer:
         return replace(gap, remedy=_ADD_CLUSTER, arguments={"clusters": target.variant})
+    if target.deployer and not is_mounted(target.directory):
+        gap = replace(gap, message=f"it deploys {target.directory or '.'}")
     return replace(gap, arguments={"names": target.file})
 
 

@@ -129,14 +129,19 @@ def locate_advice(
     advisor = _Advisor(state, edits.values())
     advisor.place(list(edits.values()))
     advice = []
+    # An edit that ends a fallback would hide who shares the value of another kind of advice.
+    has_fallback = any(edit.location.inherited for edit in edits.values())
+    trials: dict[str, list[_Edit]] = {}
     for pod in located["pods"]:
-        for edit_set in index_edit_sets(pod).values():
+        for kind, edit_set in index_edit_sets(pod).items():
             own = [edits[id(json)] for json in list_edits_to_make(edit_set) if id(json) in edits]
             repeated = list(advisor.keep_inherited(own))
             edit_set["unchanged"] = [edit.json for edit in repeated]
             advice.append((edit_set, own + repeated))
-    for batch in _list_batches([edit for _, own in advice for edit in own]):
-        advisor.assign_sharers(batch, advisor.confirm_places(batch))
+            trials.setdefault(kind if has_fallback else "", []).extend(own + repeated)
+    for trial in trials.values():
+        for batch in _list_batches(trial):
+            advisor.assign_sharers(batch, advisor.confirm_places(batch))
     for edit_set, own in advice:
         advisor.protect_sharers(edit_set, own)
     return located

@@ -38,7 +38,7 @@ from qoslint.source.locations import DocumentIndex
 
 _PRESET_WARNING = (
     "The chart may drop its preset or fallback once you set one value, so write all requests and "
-    "limits, in values that no other environment uses."
+    "limits"
 )
 
 
@@ -212,8 +212,17 @@ def _describe_inherited(items: Sequence[Violation]) -> str:
             fields = (f"`{name}: {format_flow_value(value)}`" for name, value in amounts.items())
             block = f"`{format_field_path(key)}`{'' if is_uniform else owner}"
             blocks.setdefault(join_with_and(fields), {})[block] = None
+    blocks.pop("", None)  # No single list fits the containers of these blocks.
     lists = [f"For {join_with_and(names)}, they are now {text}." for text, names in blocks.items()]
-    return " ".join([_PRESET_WARNING, *lists]) if lists else ""
+    destinations = {item.destination for item in items if item.inherited}
+    warning = f"{_PRESET_WARNING}."
+    if None in destinations:
+        warning = f"{_PRESET_WARNING}, in values that no other environment uses."
+    elif places := join_with_and(sorted(filter(None, destinations))):
+        warning += (
+            f" Another environment or release shares the Helm values, so make the edit in {places}."
+        )
+    return " ".join([warning, *lists]) if destinations else ""
 
 
 def _format_help(violation: Violation, *to_set: str) -> str:

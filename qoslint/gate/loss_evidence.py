@@ -97,6 +97,8 @@ class LossEvidence:
         errors = [item for item in completed if item.evidence and item.severity is Severity.ERROR]
         if errors and (advice := self._suggest_undoing(errors[0])):
             completed = [replace(item, help=advice) for item in completed]
+            if taken:  # Undoing the move restores the container, which had no preset before.
+                completed = [replace(item, inherited={}) for item in completed]
         if any(item.details for item in completed):
             return completed
         details = _describe_taken(taken)

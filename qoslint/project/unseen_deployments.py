@@ -30,6 +30,7 @@ from qoslint.project.state import ProjectState
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.values import merge_layers
 from qoslint.renderers.records import ChartSpec, Overlay, ValuesLayer
+from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.checkout import Checkout
 from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.document import LocationQuery, Route
@@ -60,6 +61,17 @@ class UnseenDeployments:
         reader = self._failed_readers.get(file)
         reason = f"{reader} reads {file} too, but could not be rendered" if reader else ""
         return self.shared_files.get(file, reason)
+
+    def may_share(self, file: str, release: RenderTarget) -> bool:
+        """Return whether a deployment outside the plan may use a file of a release too."""
+        config, run_spec = self._state.config, self._state.run_spec
+        is_partial = config.is_release or (config.directory is None and not run_spec.has_all_paths)
+        if is_partial or release.fleet_reason or release.sharing_reason:
+            return True
+        files = self._state.discovery.values_files.get(release.directory, ())
+        own = [item for item in files if item.path == file]
+        is_layered = any(list_likely_layers(upper, own) for upper in files)
+        return is_layered or file in self.stage_bases or bool(self.explain_reader(file))
 
     @cached_property
     def _failed_readers(self) -> Mapping[str, str]:

@@ -7,7 +7,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Literal, NamedTuple, TypeAlias
 
-from qoslint.core.findings import Location, LossKind, Notice
+from qoslint.core.findings import InheritedAmounts, Location, LossKind, Notice
 from qoslint.core.serialization import register_types
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.remote.references import normalize_repo_url
@@ -363,3 +363,5 @@ class UnreadKey(NamedTuple):
     """Whether it is `limits` or `requests`, and is written beside a `resources` that lacks it."""
     is_null: bool = False
     """Whether it is a null that Helm ignores, so that a dependency's default stays in force."""
+    inherited: tuple[tuple[FieldPath, InheritedAmounts], ...] = ()
+    """The blocks of the likeliest new keys that have a preset or fallback, with its amounts."""

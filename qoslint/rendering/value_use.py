@@ -39,7 +39,7 @@ _AMOUNT_FIELD = re.compile(r"""\b(?:cpu|memory)["']?: *["']?([\w.]+)""")
 
 
 class ValueUse(NamedTuple):
-    """What is known about the settings of a release. Only keys are stored, never values."""
+    """What is known about the settings of a release. It has no values but rendered amounts."""
 
     defaults: Sequence[ChartDefaults] = ()
     unread: Sequence[UnreadKey] = ()

@@ -312,3 +312,49 @@ def test_no_value_is_named_below_a_name(repository, findings, rule, values):
     Release(repository, "{}", "{}", {"usePriorityClass": True, **values}, template)
     [finding] = findings({}, rule=rule)
     assert "`store.server.priorityClassName`" in finding["message"] + finding["help"]
+
+
+def test_explain_names_a_fallbacks_container_beside_the_edits_for_guaranteed(repository, qoslint):
+    Release(repository, *CHARTS["fallback"])
+    repository.write({".qoslint.yaml": GUARANTEED})
+    protection, guaranteed = qoslint("explain", "store").stdout.split("To make it Guaranteed")
+    assert "This also changes container setup" in protection
+    assert "This also changes" not in guaranteed
+
+
+MISPLACED = {"resources": {"requests": {"memory": "150Mi"}}}
+
+
+def test_moving_a_value_without_effect_keeps_the_preset(repository, findings):
+    release = Release(repository, "{}", CHARTS["preset"][1], MISPLACED)
+    before = release.render()
+
+    [cold], [warm] = (findings({}, rule="QOS711") for _ in range(2))
+    release.set_values(read_amounts_to_keep(warm["help"]))
+    release.set_values({"store.server.resources.requests.memory": "150Mi"})
+
+    assert cold == warm
+    assert "so write all requests and limits. For" in warm["help"]
+    assert release.render() == before | {("server", "requests.memory"): "150Mi"}
+
+
+def test_moved_value_gets_no_list_if_the_containers_of_its_block_differ(repository, findings):
+    setup = print_value("server.resources", quote_json({"limits": {"memory": "1Gi"}}))
+    Release(repository, setup, CHARTS["preset"][1], MISPLACED)
+    [finding] = findings({}, rule="QOS711")
+    assert finding["help"].endswith("so write all requests and limits.")
+
+
+def test_moved_value_mentions_no_preset_of_another_block(repository, findings):
+    values = {"server": {"resource": MISPLACED["resources"]}}
+    Release(repository, CHARTS["preset"][0], print_value("server.resources"), values)
+    [finding] = findings({}, rule="QOS711")
+    assert "preset" not in finding["help"]
+
+
+def test_undoing_a_move_needs_no_preset(repository, findings):
+    Release(repository, "{}", CHARTS["preset"][1], {})
+    values = "store:\n  server:\n    %s:\n      requests: {memory: 1Gi}\n"
+    repository.write({"values.yaml": values % "resources"}).commit()
+    [finding] = findings({"values.yaml": values % "resource"}, "--since=HEAD", rule="QOS711")
+    assert "preset" not in finding["help"]

@@ -58,6 +58,7 @@ def check_unread_value(value: UnreadValue) -> Iterator[Problem]:
         heading=heading,
         entry_text=entry,
         suggested_keys=unread.suggestions,
+        inherited=() if _has_alternative(unread) else unread.inherited,
         lost=_describe_loss(value),
     )
 
@@ -86,9 +87,13 @@ def _suggest_indentation(unread: UnreadKey) -> str:
     )
 
 
+def _has_alternative(unread: UnreadKey) -> bool:
+    return bool(unread.alternatives) and not (unread.is_documented or unread.is_in_other_branch)
+
+
 def _suggest_fix(unread: UnreadKey) -> str:
     """Suggest removal last, because removal ends the finding without applying the setting."""
-    if unread.alternatives and not (unread.is_documented or unread.is_in_other_branch):
+    if _has_alternative(unread):
         keys = _join_keys(unread.alternatives)
         return f"The chart uses {keys} instead, which is set too. Move what you need there."
     owner = "volume" if is_volume_size(unread.key) else "container"

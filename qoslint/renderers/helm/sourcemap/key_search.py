@@ -18,14 +18,19 @@ from functools import cache
 
 from qoslint.core.fields import as_list, as_mapping
 from qoslint.core.findings import InheritedAmounts
-from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.renderers.helm.resource_settings import is_priority_key, is_resources_key
 from qoslint.renderers.helm.sourcemap import sentinels
 from qoslint.renderers.helm.sourcemap.sentinel_renders import LoadedRelease, SentinelRender
 from qoslint.renderers.helm.sourcemap.sentinels import ValueSentinel
 from qoslint.renderers.helm.sourcemap.trials import TrialTask
 from qoslint.renderers.parsing import get_resource_id
-from qoslint.source.document import LocationQuery, load_yaml_cached, parse_if_text
+from qoslint.source.document import (
+    LocationQuery,
+    load_yaml_cached,
+    parse_if_text,
+    parse_valid_documents,
+)
 from qoslint.source.loader import YamlError
 from qoslint.source.stream import split_documents
 
@@ -147,6 +152,26 @@ def search_keys(
     if pending := [field for field in fields if field.key is None and field.is_resource]:
         _read_renders((yield from loaded.render_item_sentinels()), pending)
     return searches
+
+
+def find_inherited_blocks(
+    loaded: LoadedRelease, sentinel_renders: Sequence[SentinelRender]
+) -> dict[FieldPath, InheritedAmounts]:
+    """Return the amounts at risk in each block of values; none if its containers differ in them."""
+    fields = []
+    for template in loaded.release.rendered.templates:
+        if not any(template.name in item.templates for item in sentinel_renders):
+            continue
+        for document in parse_valid_documents(template.file, template.text, template.name):
+            paths = (path for path, _ in walk_fields(document.data) if path[-1:] == ("resources",))
+            fields += (FieldSearch(LocationQuery(document, path), loaded) for path in paths)
+    _read_renders(sentinel_renders, fields)
+    blocks: dict[FieldPath, InheritedAmounts] = {}
+    for field in fields:
+        if field.key and field.inherited:
+            is_uniform = blocks.get(field.key, field.inherited) == field.inherited
+            blocks[field.key] = field.inherited if is_uniform else {}
+    return blocks
 
 
 def parse_objects(text: str) -> list[object]:

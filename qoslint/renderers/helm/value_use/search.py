@@ -42,6 +42,7 @@ from qoslint.renderers.helm.scopes import (
     iter_scopes,
 )
 from qoslint.renderers.helm.sourcemap import sentinels
+from qoslint.renderers.helm.sourcemap.key_search import find_inherited_blocks
 from qoslint.renderers.helm.sourcemap.sentinel_renders import LoadedRelease
 from qoslint.renderers.helm.sourcemap.trials import TrialOutput, TrialTask
 from qoslint.renderers.helm.templates.steps import Step, is_at_or_under, walk_steps
@@ -252,7 +253,13 @@ def _add_suggestions(
     ]
     effective += _iter_read_presets(loaded)
     containers = ContainerIndex(loaded.release.rendered.templates, sentinel_renders)
-    return _Suggester(loaded, keys, containers).describe_keys(effective)
+    blocks, described = find_inherited_blocks(loaded, sentinel_renders), []
+    for unread in _Suggester(loaded, keys, containers).describe_keys(effective):
+        named = unread.suggestions or unread.open_keys[:_MAX_SUGGESTIONS]
+        parents = (parent for key in named for parent in list_path_prefixes(key))
+        inherited = tuple((parent, blocks[parent]) for parent in parents if parent in blocks)
+        described.append(unread._replace(inherited=inherited))
+    return described
 
 
 class _Suggester:

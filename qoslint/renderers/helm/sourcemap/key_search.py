@@ -158,7 +158,7 @@ def find_inherited_blocks(
     loaded: LoadedRelease, sentinel_renders: Sequence[SentinelRender]
 ) -> dict[FieldPath, InheritedAmounts]:
     """Return the amounts at risk in each block of values; none if its containers differ in them."""
-    fields = []
+    fields: list[FieldSearch] = []
     for template in loaded.release.rendered.templates:
         if not any(template.name in item.templates for item in sentinel_renders):
             continue

@@ -13,10 +13,12 @@ from qoslint.analysis.scheduling import UnschedulableWorkload, find_unschedulabl
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.rejections import WorkloadRejection
+from qoslint.core.fields import get_field
 from qoslint.k8s.admission.resource_quotas import compute_quota_usage
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.pod import Resources
 from qoslint.k8s.api.quantity import ZERO
+from qoslint.usage.guards import CLUSTER_MEMORY_REQUEST, explain_refused_request
 from qoslint.usage.sizing import index_resources
 
 WorkloadKey: TypeAlias = tuple[str, str, int]
@@ -105,6 +107,8 @@ def find_side_effects(
         elif rejection := _find_new_rejection(old, new):
             judge = rejection.cause_name or "the API server"
             effects[key] = f"{judge} would reject {old.label}: {rejection.message}"
+        elif refusal := _explain_new_refusal(old, new):
+            effects[key] = f"{refusal} for {old.label}"
         elif key in breaches:
             effects[key] = breaches[key]
     for key, unschedulable in after.unschedulable.items():
@@ -116,6 +120,12 @@ def find_side_effects(
             )
     # Quotas are shared, so they are judged only once nothing else is wrong.
     return effects or _blame_quota_excesses(before, after)
+
+
+def _explain_new_refusal(old: EvaluatedWorkload, new: EvaluatedWorkload) -> str:
+    before = get_field(old.workload.object.data, *CLUSTER_MEMORY_REQUEST)
+    after = get_field(new.workload.object.data, *CLUSTER_MEMORY_REQUEST)
+    return "" if after == before else explain_refused_request(new.workload.object, after)
 
 
 def _find_new_rejection(old: EvaluatedWorkload, new: EvaluatedWorkload) -> WorkloadRejection | None:

@@ -17,6 +17,7 @@ import datetime
 import math
 import re
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -25,10 +26,11 @@ from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.heaps import resolve_program_inputs
 from qoslint.cluster.manifests.objects import KubeObject, iter_authored_containers
 from qoslint.config.snapshot import MAX_AGE_DAYS, is_in_future
-from qoslint.core.fields import Fields, as_list, get_str
+from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str
 from qoslint.core.heap_flags import JVM_HINT, HeapLimit
 from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.k8s.api.qos import QOSClass
+from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.k8s.api.utilization import UtilizationTarget
 
 MIN_HISTORY_DAYS = 7
@@ -47,6 +49,28 @@ _GENERATED = re.compile(
     r"|(?:code|file|manifest) (?:is |was )?generated|#\s*generated (?:by|from|with)",
     re.IGNORECASE,
 )
+CLUSTER_MEMORY_REQUEST = ("spec", "resources", "requests", "memory")
+
+
+def explain_refused_request(obj: KubeObject, request: object) -> str:
+    """Return a clause if CloudNativePG refuses a quantity as an object's memory request, or "".
+
+    Ports `validateResources` in internal/webhook/v1/cluster_webhook.go (v1.30). Unlike PostgreSQL,
+    it reads a bare number as megabytes. Huge pages can hold the buffers instead of the request.
+    """
+    if (obj.group, obj.kind) != ("postgresql.cnpg.io", "Cluster"):
+        return ""
+    setting = str(get_field(obj.data, "spec", "postgresql", "parameters", "shared_buffers"))
+    size = f"{setting}MB" if setting.isdecimal() else setting.replace(" ", "")
+    amounts = [request]
+    for block in as_mapping(get_field(obj.data, "spec", "resources")).values():
+        amounts += (block[name] for name in as_mapping(block) if name.startswith("hugepages-"))
+    with suppress(QuantityError):
+        needed = parse_quantity(re.sub(r"(?<=[KMGT])B", "i", size.upper()).removesuffix("B")).nanos
+        nanos = [parse_quantity(str(amount)).nanos for amount in amounts]
+        if nanos[0] and max(nanos) < needed:
+            return f"CloudNativePG refuses a memory request below `shared_buffers` ({size})"
+    return ""
 
 
 def is_generated(text: str) -> bool:
@@ -118,6 +142,7 @@ class Guards:
             self._keep_limit,
             self._keep_exposed_request,
             self._fit_heap,
+            self._keep_shared_buffers,
         ):
             allowed, refusal = guard(amounts)
             if allowed != amounts:
@@ -274,6 +299,18 @@ class Guards:
         if reason and least * 100 > current.request * (100 - _MIN_HEAP_SAVING_PERCENT):
             return current, reason
         return Amounts(least, wanted.limit), reason
+
+    def _keep_shared_buffers(self, wanted: Amounts) -> tuple[Amounts, str]:
+        """The operator sees only a request that is written, not one that defaults to the limit."""
+        obj = self.evaluated.workload.object
+        if self.resource is not UsageResource.MEMORY or self.container not in (None, "postgres"):
+            return wanted, ""
+        has_limit = get_field(obj.data, "spec", "resources", "limits", "memory") is not None
+        is_unwritten = get_field(obj.data, *CLUSTER_MEMORY_REQUEST) is None
+        if has_limit and is_unwritten and wanted.request == wanted.limit:
+            return wanted, ""
+        reason = explain_refused_request(obj, wanted.request)
+        return self.current if reason else wanted, reason
 
     def _list_heaps(self, container: Fields) -> list[HeapLimit] | None:
         """Return the heaps that a container may get; None if it may run a JVM without any."""

@@ -12,6 +12,7 @@ what can kill a running pod:
 from __future__ import annotations
 
 import hashlib
+import json
 from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -84,8 +85,8 @@ class Upgrade:
     def identity(self) -> str:
         """A digest that is equal for releases with the same change, whatever their names."""
         unnamed = _summarize(self.changes, lambda evaluated: evaluated.workload.object.kind)
-        content = repr((self.versions, *map(sorted, unnamed), *self.total_lines))
-        return hashlib.sha256(content.encode(errors="replace")).hexdigest()[:32]
+        content = json.dumps((self.versions, *map(sorted, unnamed), *self.total_lines))
+        return hashlib.sha256(content.encode()).hexdigest()[:32]
 
 
 def count_replicas(evaluated: EvaluatedWorkload) -> int | None:

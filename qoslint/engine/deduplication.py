@@ -151,7 +151,7 @@ def _build_finding(
         fixes=fix,
         edits=edits,
         is_resizable=first.size is not None and first.size.is_change,
-        group_key=first.group_key,
+        group_key=first.stable_key or first.group_key,
         help=_format_help(first, _describe_what_to_set(first), to_keep),
         occurrences=tuple(dict.fromkeys(build_finding_key(item, documents) for item in items)),
         targets=_list_targets(items, documents),

@@ -18,7 +18,7 @@ from qoslint.core.findings import (
     RelatedLocation,
     SourceTextLookup,
 )
-from qoslint.core.span import FieldPath, Position, Span, split_lines
+from qoslint.core.span import FILE_START, FieldPath, Position, Span, split_lines
 from qoslint.engine.runner import Violation
 from qoslint.source.document import Document
 from qoslint.source.encoding import NotTextError, decode_text
@@ -180,4 +180,7 @@ def add_line_keys(findings: Iterable[Finding], read_text: SourceTextLookup) -> I
 
     for finding in findings:
         keys = list_keys(finding.location.file) if finding.targets else {}
-        yield replace(finding, line_key=keys.get(finding.location.span.start.line, ""))
+        key = keys.get(finding.location.span.start.line, "")
+        if keys and finding.location.span == FILE_START:  # It stays there if a comment is added.
+            key = next((item for item in keys.values() if not item.startswith(("#", ":"))), "")
+        yield replace(finding, line_key=key)

@@ -144,6 +144,7 @@ def explain_slipped_block(violation: Violation, compared: ComparedRevisions) -> 
     return replace(
         violation,
         group_key=f"{place.file}:{place.span.start.line}",
+        stable_key=f"{place.file} {owner}",
         details=(f"This change moves `resources` from {owner} to the pod",),
         help=f"Move the block back into {owner}, beside its `name`.",
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import OBJECT, FieldRef, ObjectId, Problem, Severity
+from qoslint.core.findings import OBJECT, BuiltinProblem, FieldRef, ObjectId, Problem, Severity
 from qoslint.diff.references import PATH, VARIABLE, BrokenReference, UndefinedVariable
 from qoslint.discovery.result import PatchUse
 from qoslint.source.remote import strip_mounts
@@ -29,7 +29,8 @@ def check_broken_reference(
             f"This patch no longer selects an object ({target}), so it does not apply {settings}."
         )
         advice = f"{broken.patch.advice} If the object is gone for good, delete the patch."
-        yield Problem(broken.ref, message, help=advice, group_key=str(broken.location))
+        place, key = str(broken.location), f"{broken.location.file} {target}"
+        yield BuiltinProblem(broken.ref, message, help=advice, group_key=place, stable_key=key)
         return
     after, before = broken
     if after.kind == VARIABLE:

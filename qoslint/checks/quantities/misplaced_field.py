@@ -57,7 +57,11 @@ def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
         is_repeated = key.lost.kind is not LossKind.UNKNOWN_FIELD
         report = _report_repeated_key if is_repeated else _report_operation_field
         # One line of a template can give each release other values.
-        yield replace(report(obj, key.path, key.lost), group_key=f"{key.location} {key.path}")
+        yield replace(
+            report(obj, key.path, key.lost),
+            group_key=f"{key.location} {key.path}",
+            stable_key=f"{key.location.file} {format_field_path(key.path)}",
+        )
     elif not declared.is_values:
         for path, lost in find_duplicate_fields(obj):
             is_template = obj.is_rendered and is_under_templates(obj.origin_file)

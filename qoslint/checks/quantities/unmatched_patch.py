@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from qoslint.core.findings import BuiltinProblem, Problem, Severity
 from qoslint.discovery.result import PatchUse
-from qoslint.plugin import Problem, Severity
 
 
 def check_unmatched_patch(use: PatchUse) -> Iterator[Problem]:
@@ -16,4 +16,7 @@ def check_unmatched_patch(use: PatchUse) -> Iterator[Problem]:
     advice = f"{use.patch.advice} Review the settings first, and delete an obsolete patch."
     # A patch for a kind or a label may be there for objects that come later.
     severity = None if use.patch.has_name else Severity.NOTE
-    yield Problem(use.ref, message, severity=severity, help=advice, group_key=str(use.location))
+    place, key = str(use.location), f"{use.location.file} {target}"
+    yield BuiltinProblem(
+        use.ref, message, severity=severity, help=advice, group_key=place, stable_key=key
+    )

@@ -1,19 +1,28 @@
-"""The `exclude` setting for errors in files that may not be in use."""
+"""The `exclude` setting for errors in files that may not be in use.
+
+Once an overlay is excluded, its bases are checked on their own. So if `prod` includes `web` and
+`db`, and the error is in `db`, the setting has `prod/` and `db/`. If `web` is inside `prod`, it
+has `prod/kustomization.yaml` instead of the directory.
+"""
 
 from __future__ import annotations
 
 import json
-import posixpath
-from collections.abc import Iterable, Iterator
-from itertools import chain
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, filterfalse
+from posixpath import basename, dirname
 
+from qoslint.core.fields import get_str
 from qoslint.core.findings import Notice, NoticeKind, Severity
 from qoslint.core.verdicts import DeploymentStatus
 from qoslint.engine.runner import Violation
 from qoslint.project.error_evidence import find_subject_document
 from qoslint.project.selection.types import get_route
 from qoslint.project.state import ProjectState
-from qoslint.source.exclusion import format_exclude_pattern
+from qoslint.renderers.kustomize.references import walk_includes
+from qoslint.source.document import Document, InvalidDocument
+from qoslint.source.exclusion import build_exclude_filter, format_exclude_pattern
+from qoslint.source.paths import find_enclosing, iter_parents
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
@@ -33,16 +42,17 @@ def suggest_error_exclusion(
 
     The hint is only for full runs: nobody should hide a file that they edit from the gate.
     """
-    paths: set[str] = set()
+    errors = []
     for violation in chain.from_iterable((item, *item.explained_errors) for item in violations):
-        evidence = violation.evidence
-        is_optional = evidence is not None and evidence.deployment_status in _UNKNOWN_USE
-        if is_optional and violation.severity is Severity.ERROR:
-            paths.update(_list_paths(violation, state))
-
-    # Without a project there is no configuration, and excluding the project leaves nothing.
-    paths = set(map(state.discovery.plan.graph.variants.to_project_path, paths)) - {"", "/"}
-    if not paths or state.config.directory is None:
+        if violation.severity is Severity.ERROR:
+            errors.append(violation)
+    if not errors or state.config.directory is None:  # Only a project has a configuration.
+        return
+    is_excluded = build_exclude_filter(state.config.rendering.exclude, ())
+    found = filterfalse(is_excluded, _list_paths(errors, state))
+    variants = state.discovery.plan.graph.variants
+    paths = {variants.to_project_path(path) for path in found if variants.is_inside_project(path)}
+    if not paths or paths & {"", "/"}:  # Excluding the project leaves nothing.
         return
     listed = [format_exclude_pattern(path) for path in sorted(paths)[:_MAX_PATTERNS]]
     patterns = json.dumps(listed, ensure_ascii=False)
@@ -54,25 +64,71 @@ def suggest_error_exclusion(
     yield Notice(message, kind=NoticeKind.HINT)
 
 
-def _list_paths(violation: Violation, state: ProjectState) -> list[str]:
+def _list_paths(errors: Sequence[Violation], state: ProjectState) -> set[str]:
     """Return the files and directories to exclude. A directory ends with a slash."""
-    document = find_subject_document(violation, state)
-    if document is None or (state.config.file and document.source.path == state.config.file.name):
-        return []
-    route, rendered, file = get_route(document), document.source.rendered, violation.location.file
-    if not _is_build_file(route.file):
-        return [route.file]
-    for target in state.discovery.plan.targets:
-        is_environment = bool(route.variant) and target.route == route
-        if is_environment and any(layer.file == file for layer in target.values_layers):
-            return [file]
+    plan, configured = state.discovery.plan, set(_iter_configuration_files(state))
+    kustomizations = plan.layout.kustomizations
+    deployed = {(item.rule.page.code, item.location) for item in errors if not _is_optional(item)}
+    roots, files = set[str](), set[str]()
+    for error in errors:
+        document, file = find_subject_document(error, state), error.location.file
+        is_deployed = (error.rule.page.code, error.location) in deployed
+        if document and not is_deployed and file not in configured:
+            root, *bases = _trace_error(file, document, state)
+            roots.add(root)
+            files.update((root, *bases))
 
-    files = [route.file]
-    if rendered and not file.startswith(f"{posixpath.dirname(route.file)}/"):
-        # The error is in a base, which is checked on its own once its overlay is excluded.
-        files += (item for item in rendered.inputs if _is_build_file(item) and not is_mounted(item))
-    return [f"{posixpath.dirname(item)}/" for item in files]
+    # What a healthy kustomization includes is still checked only through that kustomization.
+    healthy = plan.layout.kustomization_files - files
+    builds = {dirname(file) for file in healthy}
+    builds = {path for path in builds if get_str(kustomizations, path, "kind") != "Component"}
+    used = set(walk_includes(builds, kustomizations))
+    others = {target.route.file for target in plan.targets} - files
+    kept = builds.union(*map(iter_parents, (*builds, *others, *configured)))
+    paths = set()
+    for file in files - configured:
+        path = dirname(file) if _is_build_file(file) else file
+        if file in roots or path not in used:
+            if path not in kept:
+                paths.add(file if path == file else f"{path}/")
+            elif path in kustomizations:
+                paths.add(file)
+            else:
+                return set()  # A chart can only be excluded with everything in its directory.
+    directories = {path.removesuffix("/") for path in paths}
+    return {path for path in paths if find_enclosing(path.rstrip("/"), directories) is None}
+
+
+def _trace_error(file: str, document: Document | InvalidDocument, state: ProjectState) -> list[str]:
+    """Return the file that declares a document's target, and its inputs that lead to `file`."""
+    route, rendered, plan = get_route(document), document.source.rendered, state.discovery.plan
+    if not (rendered and _is_build_file(route.file)):
+        return [route.file]
+    inputs = {file} if isinstance(document, InvalidDocument) else set()
+    for target in (item for item in plan.targets if item.route == route):
+        if route.variant and any(layer.file == file for layer in target.values_layers):
+            return [file]
+        inputs.update(filterfalse(is_mounted, target.inputs))
+    builds = {dirname(item): item for item in inputs if _is_build_file(item)}
+    goals = {file, find_enclosing(file, builds)}
+    files = [route.file, *inputs & {file}]
+    for directory, build_file in builds.items():
+        if not goals.isdisjoint(walk_includes([directory], plan.layout.kustomizations)):
+            files.append(build_file)
+    return files
+
+
+def _is_optional(error: Violation) -> bool:
+    return error.evidence is not None and error.evidence.deployment_status in _UNKNOWN_USE
+
+
+def _iter_configuration_files(state: ProjectState) -> Iterator[str]:
+    if state.config.file:
+        yield state.config.file.name
+    for node in chain.from_iterable(spec.nodes for spec in state.config.clusters):
+        yield node.ref.object.source
+        yield from (setting.ref.object.source for setting in node.kubelet.values())
 
 
 def _is_build_file(file: str) -> bool:
-    return posixpath.basename(file) in ("Chart.yaml", *KUSTOMIZATION_FILE_NAMES)
+    return basename(file) in ("Chart.yaml", *KUSTOMIZATION_FILE_NAMES)

@@ -356,7 +356,7 @@ class RenderContext(NamedTuple):
         """Return the message and source to report. After a fetch, the advice to fetch is gone."""
         if remote and (source := remote.source):
             name = f"{source.title} {source.ref or source.range}".rstrip()
-            failed = RemoteDependency(name, source=source)
+            failed = RemoteDependency(name, source=source, alternative=remote.alternative)
             if source.id in self.fetch_errors:
                 return f"cannot fetch {name}: {self.fetch_errors[source.id].message}", failed
             if self.tree.is_directory(f"{MOUNT_ROOT}/{source.id}"):

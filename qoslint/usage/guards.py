@@ -63,8 +63,8 @@ def explain_refused_request(obj: KubeObject, request: object) -> str:
     setting = str(get_field(obj.data, "spec", "postgresql", "parameters", "shared_buffers"))
     size = f"{setting}MB" if setting.isdecimal() else setting.replace(" ", "")
     amounts = [request]
-    for block in as_mapping(get_field(obj.data, "spec", "resources")).values():
-        amounts += (block[name] for name in as_mapping(block) if name.startswith("hugepages-"))
+    for block in map(as_mapping, as_mapping(get_field(obj.data, "spec", "resources")).values()):
+        amounts += (block[name] for name in block if name.startswith("hugepages-"))
     with suppress(QuantityError):
         needed = parse_quantity(re.sub(r"(?<=[KMGT])B", "i", size.upper()).removesuffix("B")).nanos
         nanos = [parse_quantity(str(amount)).nanos for amount in amounts]

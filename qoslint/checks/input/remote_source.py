@@ -20,18 +20,18 @@ def check_document(document: InvalidDocument) -> Iterator[Problem]:
     if remote is None or document.reason not in (GapCause.REMOTE, GapCause.FETCH_FAILED):
         return
     severity, advice = Severity.NOTE if remote.is_chart else None, ""
+    remedy = remote.alternative or "map it to a local copy with `remotes`"
     if remote.local_remedy:
         advice = f"Its paths exist here, so {remote.local_remedy}."
     elif document.is_broken:  # The server has answered, so another try would not help.
         advice = MISSING_VERSION_HELP
     elif document.reason is GapCause.FETCH_FAILED:
-        advice = "Run `qoslint fetch` to try again, or map it to a local copy with `remotes`."
+        advice = f"Run `qoslint fetch` to try again, or {remedy}."
     elif remote.undefined_source:
         advice = f"{remote.undefined_source} is not in Git. Add it, or correct the reference to it."
     elif remote.source is None and remote.is_chart:
         advice = "qoslint cannot fetch it. Copy it into the repository, and configure `remotes`."
     elif remote.source is None:
-        remedy = remote.alternative or "map it to a local copy with `remotes`"
         advice = f"qoslint cannot fetch it, so {remedy}."
     elif not is_fetchable(remote.source):
         advice = (

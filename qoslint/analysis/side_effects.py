@@ -18,7 +18,7 @@ from qoslint.k8s.admission.resource_quotas import compute_quota_usage
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.pod import Resources
 from qoslint.k8s.api.quantity import ZERO
-from qoslint.usage.guards import CLUSTER_MEMORY_REQUEST, explain_refused_request
+from qoslint.usage.guards import CNPG_MEMORY_REQUEST, explain_refused_request
 from qoslint.usage.sizing import index_resources
 
 WorkloadKey: TypeAlias = tuple[str, str, int]
@@ -123,8 +123,8 @@ def find_side_effects(
 
 
 def _explain_new_refusal(old: EvaluatedWorkload, new: EvaluatedWorkload) -> str:
-    before = get_field(old.workload.object.data, *CLUSTER_MEMORY_REQUEST)
-    after = get_field(new.workload.object.data, *CLUSTER_MEMORY_REQUEST)
+    before = get_field(old.workload.object.data, *CNPG_MEMORY_REQUEST)
+    after = get_field(new.workload.object.data, *CNPG_MEMORY_REQUEST)
     return "" if after == before else explain_refused_request(new.workload.object, after)
 
 

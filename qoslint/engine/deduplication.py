@@ -214,15 +214,15 @@ def _describe_inherited(items: Sequence[Violation]) -> str:
             blocks.setdefault(join_with_and(fields), {})[block] = None
     blocks.pop("", None)  # No single list fits the containers of these blocks.
     lists = [f"For {join_with_and(names)}, they are now {text}." for text, names in blocks.items()]
-    destinations = {item.destination for item in items if item.inherited}
+    edit_places = {item.edit_place for item in items if item.inherited}
     warning = f"{_PRESET_WARNING}."
-    if None in destinations:
+    if None in edit_places:
         warning = f"{_PRESET_WARNING}, in values that no other environment uses."
-    elif places := join_with_and(sorted(filter(None, destinations))):
+    elif places := join_with_and(sorted(filter(None, edit_places))):
         warning += (
             f" Another environment or release shares the Helm values, so make the edit in {places}."
         )
-    return " ".join([warning, *lists]) if destinations else ""
+    return " ".join([warning, *lists]) if edit_places else ""
 
 
 def _format_help(violation: Violation, *to_set: str) -> str:

@@ -360,7 +360,7 @@ def finish_findings(groups: ViolationGroups, state: ProjectState) -> tuple[Findi
     if any(item.inherited for item in chain(*groups)):
         from qoslint.project.shared_values import SharedValues  # It imports the renderers.
 
-        groups = list(map(SharedValues(state).add_destinations, groups))
+        groups = list(map(SharedValues(state).add_edit_places, groups))
     keyed = add_line_keys(build_findings(groups, state.documents), state.read_text)
     findings = tuple(_drop_secret_fixes(finding, state) for finding in keyed)
     return annotate_stdin_findings(findings, state.config.stdin)

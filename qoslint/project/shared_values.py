@@ -33,8 +33,8 @@ class SharedValues:
         self._by_name = {(target.name, target.route): target for target in targets}
         self._by_id = {target.id: target for target in targets}
 
-    def add_destinations(self, group: Sequence[Violation]) -> list[Violation]:
-        """Return the violations of one finding, each with its `Violation.destination`."""
+    def add_edit_places(self, group: Sequence[Violation]) -> list[Violation]:
+        """Return the violations of one finding, each with its `Violation.edit_place`."""
         chains = {item: self._list_chain(item) for item in group if item.inherited}
         found = {}
         # Environments with different lists cannot share a block, even if each has the finding.
@@ -46,8 +46,8 @@ class SharedValues:
                     own.update(target.id for target in chains[item])
             others = [other for other in self._plan.targets if _is_other_reader(other, own)]
             for item in alike:
-                destination = self._find_destination(item, chains[item], others)
-                found[item] = replace(item, destination=destination)
+                edit_place = self._find_edit_place(item, chains[item], others)
+                found[item] = replace(item, edit_place=edit_place)
         return [found.get(item, item) for item in group]
 
     def _list_chain(self, item: Violation) -> list[RenderTarget]:
@@ -63,7 +63,7 @@ class SharedValues:
                     chain.append(parent)
         return chain
 
-    def _find_destination(
+    def _find_edit_place(
         self, item: Violation, chain: Sequence[RenderTarget], others: Sequence[TargetStatus]
     ) -> str | None:
         release, graph = chain[0], self._plan.graph

@@ -14,7 +14,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, restr
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import compute_coverage, find_unassigned_objects
 from qoslint.cluster.assembly.cluster import report_missing_namespaces
-from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
+from qoslint.cluster.assembly.inventory import Inventory
 from qoslint.cluster.assembly.scopes import is_scope_object
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
@@ -172,25 +172,26 @@ class ProjectState:
         return compute_coverage(self.selected, self.inventory, self.clusters, self._unassigned)
 
     @cached_property
-    def _selected_items(self) -> list[InventoryItem]:
-        documents = frozenset(self.selected.documents)
-        return [item for item in self.inventory.items if item.object.document in documents]
-
-    @cached_property
     def _unassigned(self) -> list[KubeObject]:
-        workloads = [item for item in self._selected_items if item.workloads]
+        selected = frozenset(self.selected.documents)
+        items = (item for item in self.inventory.items if item.object.document in selected)
+        workloads = [item for item in items if item.workloads]
         return find_unassigned_objects(workloads, self.clusters)
 
     def _iter_configuration_gaps(self) -> Iterator[Gap]:
         router, plan, tree = self.selector.router, self.discovery.plan, self.loader.tree
-        items = [i for i in self._selected_items if i.workloads or is_scope_object(i.object)]
+        items = [i for i in self.inventory.items if i.workloads or is_scope_object(i.object)]
+        items = [item for item in items if self.selector.has_document(item.object.document)]
         unmet = find_unmet_paths([item.object for item in items], plan, router)
         unassigned = self._unassigned
         if self.selection.change:  # A change is also told about a LimitRange, quota or class.
+            items = [item for item in items if self.selector.has_route(item.route)]
             objects = find_unassigned_objects(items, self.all_clusters)
             unassigned = [obj for obj in objects if not router.list_specs(obj.route)]
         explained = set(chain(*unmet.values()))
-        yield from unmet
+        for gap in unmet:
+            if self.selector.has_cluster(gap.arguments["cluster"]) or self.selector.has_cluster(""):
+                yield gap
         yield from iter_unassigned_gaps(
             (obj for obj in unassigned if obj not in explained), plan, tree
         )

@@ -49,7 +49,7 @@ _GENERATED = re.compile(
     r"|(?:code|file|manifest) (?:is |was )?generated|#\s*generated (?:by|from|with)",
     re.IGNORECASE,
 )
-CLUSTER_MEMORY_REQUEST = ("spec", "resources", "requests", "memory")
+CNPG_MEMORY_REQUEST = ("spec", "resources", "requests", "memory")
 
 
 def explain_refused_request(obj: KubeObject, request: object) -> str:
@@ -306,7 +306,7 @@ class Guards:
         if self.resource is not UsageResource.MEMORY or self.container not in (None, "postgres"):
             return wanted, ""
         has_limit = get_field(obj.data, "spec", "resources", "limits", "memory") is not None
-        is_unwritten = get_field(obj.data, *CLUSTER_MEMORY_REQUEST) is None
+        is_unwritten = get_field(obj.data, *CNPG_MEMORY_REQUEST) is None
         if has_limit and is_unwritten and wanted.request == wanted.limit:
             return wanted, ""
         reason = explain_refused_request(obj, wanted.request)

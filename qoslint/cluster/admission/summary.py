@@ -78,7 +78,7 @@ def find_unassigned_objects(
         evaluated.update(item.workload.object for item in cluster.workloads)
         # An object can have no pods in its cluster, like a Kafka whose node pools replace them.
         evaluated.update(cluster.cluster.objects)
-        owned.update(cluster.cluster.ownership.owned)
+        owned.update(cluster.cluster.ownership.owned, cluster.cluster.originals)
         context_paths += cluster.cluster.context_paths.paths
     remaining = [item for item in items if item.object not in evaluated]
     if not remaining:

@@ -69,7 +69,7 @@ class ClusterRouter:
         }
         """The configured names of the clusters of the graph to which `paths` add members."""
         self._names = {spec.name for spec in specs if spec.declared}
-        self._keys = {spec.name: key for key, spec in self.declared.items()}
+        self._graph_names = {spec.name: key for key, spec in self.declared.items()}
         self._by_path: dict[str, list[ClusterSpec]] = defaultdict(list)
         for spec in specs:
             if spec.declared and spec.paths:
@@ -94,7 +94,7 @@ class ClusterRouter:
             return frozenset([Placement("standalone"), Placement("variant", words)])
         configured = [Placement("configured", name) for name in self.find_configured(route)]
         detected = [Placement("detected", name) for name in self.find_detected(route)]
-        former = [Placement("former", name) for name in self.find_former(route)]
+        former = [Placement("former", name) for name in self.find_former_clusters(route)]
         return frozenset(configured + detected + former)
 
     def find_spec(self, name: str) -> ClusterSpec | None:
@@ -136,7 +136,7 @@ class ClusterRouter:
     def name_variant(self, variant: str) -> str:
         """Return the name of a variant, which differs from those of all clusters."""
         name = variant or DEFAULT_VARIANT
-        key = self._keys.get(name, name)
+        key = self._graph_names.get(name, name)
         spec = self.declared.get(key)
         if spec and not spec.paths and self._graph.evidence.keys().isdisjoint((name, key)):
             return MadeUpName(name) if spec.name == name and not variant else spec.name
@@ -178,7 +178,7 @@ class ClusterRouter:
     def _match_listed_directory(self, route: Route) -> set[str]:
         """Return the clusters that list a directory of the route, and mean this deployer of it."""
         directory, destination = route.listed
-        homes = self.find_homes(Route(route.file, route.variant, destination))
+        homes = self.find_deployed_clusters(Route(route.file, route.variant, destination))
         deployments = self._graph.deployments.get(directory, ())
         names = set()
         for spec, path in self.iter_entries(directory):
@@ -188,7 +188,7 @@ class ClusterRouter:
         # Each of these clusters may mean another of the deployers.
         return set() if len(names) > 1 and len(deployments) > 1 else names
 
-    def find_homes(self, route: Route) -> frozenset[str]:
+    def find_deployed_clusters(self, route: Route) -> frozenset[str]:
         """Return the clusters of the graph that a route ends in, or else its variant."""
         return self._graph.find_clusters(route) or frozenset([self._graph.variants.find(route)])
 
@@ -197,17 +197,17 @@ class ClusterRouter:
 
         If several deploy the path, its name, `destination` or listed entry points must choose.
         """
-        graph, key = self._graph, self._keys.get(name, name)
+        graph, key = self._graph, self._graph_names.get(name, name)
         directories = filter(PathSet.from_paths([path]).contains, graph.deployments)
         routes = {route for directory in directories for route in graph.deployments[directory]}
         active = set(filter(graph.find_clusters, routes)) or routes
-        homes = {home for route in active for home in self.find_homes(route)}
+        homes = {home for route in active for home in self.find_deployed_clusters(route)}
         if len(homes) > 1 or key != name:
             own = [route for route in graph.routes if name in self._find_listed(route)]
             homes &= {key}.union(*map(graph.find_clusters, own))
         return {home for home in homes if home == key or home not in self.declared}
 
-    def find_former(self, route: Route) -> frozenset[str]:
+    def find_former_clusters(self, route: Route) -> frozenset[str]:
         """Return the clusters of the graph that keep a listed directory only as their context."""
         has_moved = route.listed.path and self._find_listed(route)
         return self._graph.find_clusters(route) if has_moved else frozenset()
@@ -231,7 +231,7 @@ class ClusterRouter:
         if found := graph.find_clusters(route):
             return found
         # An environment under `charts` or `commands` names its cluster.
-        named = self._keys.get(route.variant, route.variant)
+        named = self._graph_names.get(route.variant, route.variant)
         if named in graph.evidence and self.has_stated_variant(route):
             return frozenset([named])
         return frozenset([self._find_adopted_variant(route)]).intersection(graph.evidence)
@@ -244,7 +244,7 @@ class ClusterRouter:
         if self._graph.find_clusters(route) or self._graph.is_ignored(route):
             return ""
         variant = self._graph.variants.find(route)
-        names = [f"{STANDALONE}/{variant}", variant, self._keys.get(variant, variant)]
+        names = [f"{STANDALONE}/{variant}", variant, self._graph_names.get(variant, variant)]
         if not self._graph.evidence:  # `production` would share the context of the variant `prod`.
             names += (
                 name for name in self.declared if split_variant(name) == split_variant(variant)
@@ -349,7 +349,7 @@ def _add_detected(
             continue
         for cluster in router.find_detected(item.route):
             by_cluster[cluster].append(item)
-        for cluster in router.find_former(item.route):
+        for cluster in router.find_former_clusters(item.route):
             former[cluster].append(item)
         if router.is_standalone(item.route):
             unassigned.append(item)

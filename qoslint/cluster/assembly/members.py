@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import posixpath
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from operator import attrgetter
 from types import MappingProxyType
 from typing import Literal, NamedTuple
 
@@ -26,6 +27,7 @@ from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.roots import ClusterEvidence
+from qoslint.discovery.inference.variants import split_variant
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import STDIN
@@ -167,30 +169,37 @@ def add_included_context(
     A build that is `named` as context too, or is among the members, takes precedence. If the builds
     disagree about an object, none of them applies, and the members get a gap.
     """
-    items = inventory.list_included(entry)
-    variants = {
-        item: inventory.graph.variants.find(Route(item.object.origin_file)) for item in items
-    }
-    if len(set(variants.values()) - {""}) > 1:  # A directory must not merge its environments.
-        items = [item for item in items if variants[item] in ("", members.name)]
-    applied, conflicting = [], []
+    items, conflicting = _choose_environment(inventory.list_included(entry), members, inventory)
+    chosen = []
     for copies in group_by(items, lambda item: item.object.origin_file).values():
-        if any(named.contains(item.object.file) for item in copies):
-            continue
-        listed = [item for item in copies if inventory.find_build(item.object) in named.paths]
-        chosen = listed or [item for item in copies if members.contains(item.route)] or copies
-        for rivals in group_by(
-            chosen, lambda item: (item.object.kind, item.object.namespace)
-        ).values():
-            builds = group_by(rivals, lambda item: (item.object.target, item.route))
-            if len({frozenset(map(_identify_effect, build)) for build in builds.values()}) == 1:
-                applied += rivals
-            else:
-                conflicting += rivals
+        if not any(named.contains(item.object.file) for item in copies):
+            listed = [item for item in copies if inventory.find_build(item.object) in named.paths]
+            chosen += listed or [item for item in copies if members.contains(item.route)] or copies
+    for rivals in group_by(chosen, attrgetter("object.origin_file", "object.namespace")).values():
+        builds = group_by(rivals, attrgetter("object.target", "route")).values()
+        agreed = set.intersection(*(set(map(_identify_effect, build)) for build in builds))
+        conflicting += (item for item in rivals if _identify_effect(item) not in agreed)
     if conflicting and members.workloads:
         gap = _report_builds(entry, conflicting, inventory)
         members = members._replace(notices=(*members.notices, gap))
-    return add_context(members, applied, namespace)
+    return add_context(members, [item for item in chosen if item not in conflicting], namespace)
+
+
+def _choose_environment(
+    items: list[InventoryItem], members: ClusterMembers, inventory: Inventory
+) -> tuple[list[InventoryItem], list[InventoryItem]]:
+    """Return the items for the members' environment, and all others if none is for that one."""
+    groups = group_by(items, lambda i: inventory.graph.variants.find(Route(i.object.origin_file)))
+    if len(groups.keys() - {""}) <= 1:
+        return items, []
+    own, others = [], []
+    for variant in filter(None, groups):
+        is_named = split_variant(variant) == split_variant(members.name)
+        if is_named or any(members.contains(item.route) for item in groups[variant]):
+            own += groups[variant]
+        else:
+            others += groups[variant]
+    return [*groups.get("", ()), *own], [] if own else others
 
 
 def _identify_effect(item: InventoryItem) -> object:
@@ -201,12 +210,14 @@ def _identify_effect(item: InventoryItem) -> object:
 
 
 def _report_builds(entry: str, items: Sequence[InventoryItem], inventory: Inventory) -> Gap:
-    obj, builds = items[0].object, sorted({inventory.find_build(item.object) for item in items})
+    obj, files = items[0].object, {item.object.origin_file for item in items}
+    copies = (item.object for item in inventory.list_included(entry))
+    builds = sorted({inventory.find_build(copy) for copy in copies if copy.origin_file in files})
     message = (
         f"{obj.kind} {obj.name} from {entry} is not applied, because it differs between the "
         f"builds of {join_truncated(builds)}."
     )
-    remedy = f"Replace {entry} under `context` or --context with the one that your cluster runs."
+    remedy = f"Replace {entry} under `context` or --context with the one that you deploy."
     return Gap(GapCause.MISSING_CONTEXT, entry, message=message, remedy=remedy)
 
 

@@ -78,7 +78,12 @@ def _build_path_gap(
     cluster: str, path: str, objects: Sequence[KubeObject], router: ClusterRouter
 ) -> Gap:
     routes = {obj.route for obj in objects}
-    homes = {home for route in routes if route.listed.path for home in router.find_homes(route)}
+    homes = {
+        home
+        for route in routes
+        if route.listed.path
+        for home in router.find_deployed_clusters(route)
+    }
     choices = sorted(homes - router.declared.keys() - {""})
     builds = join_truncated(sorted({obj.target.name for obj in objects}))
     remedy = (
@@ -93,8 +98,8 @@ def _build_path_gap(
         f"{path} is under the `paths` of cluster {cluster}, but only deployed through {builds}, "
         "which that cluster does not have."
     )
-    subject, digest = f"{path} in cluster {cluster}", _digest_objects(objects)
-    return Gap(GapCause.UNUSED_PATH, subject, message=message, remedy=remedy, digest=digest)
+    gap = Gap(GapCause.UNUSED_PATH, f"{path} in cluster {cluster}", message=message, remedy=remedy)
+    return replace(gap, digest=_digest_objects(objects), arguments={"cluster": cluster})
 
 
 def iter_unread_entries(config: Config, discovery: Discovery, tree: WorkTree) -> Iterator[Gap]:

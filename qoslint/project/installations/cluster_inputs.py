@@ -9,12 +9,13 @@ it gets. Discovery therefore runs again, to build the base and to render the cha
 from __future__ import annotations
 
 import posixpath
+from collections import defaultdict
 from collections.abc import Iterator
-from functools import cache, partial
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.config.loader import Config
 from qoslint.discovery.targets import Plan
+from qoslint.renderers.kustomize.references import walk_includes
 from qoslint.renderers.options import RenderOptions
 from qoslint.renderers.records import ChartSpec, Overlay
 from qoslint.renderers.target import RenderTarget
@@ -27,8 +28,8 @@ def add_cluster_inputs(options: RenderOptions, config: Config, plan: Plan) -> Re
     namespaces = {}
     for target in filter(None, (item.definition for item in plan.targets)):
         if isinstance(target.spec, ChartSpec) and not target.deployer:
-            users = [spec for spec in config.clusters if is_under_any(spec.context, target.file)]
-            specs = [spec for spec in users if spec.declared] or router.list_specs(target.route)
+            specs = [spec for spec in config.clusters if is_under_any(spec.context, target.file)]
+            specs = [spec for spec in (*specs, *router.list_specs(target.route)) if spec.declared]
             is_agreed = len({spec.namespace for spec in specs}) == 1
             if is_agreed and any(spec.is_namespace_stated for spec in specs):
                 namespaces[target.route] = specs[0].namespace
@@ -38,19 +39,23 @@ def add_cluster_inputs(options: RenderOptions, config: Config, plan: Plan) -> Re
 
 def _iter_listed_bases(plan: Plan, router: ClusterRouter) -> Iterator[RenderTarget]:
     """Yield a build of each base for the clusters that list it, and get nothing from it yet."""
-    inputs = cache(partial(list_cluster_inputs, plan, router))
+    kustomizations = plan.layout.kustomizations
+    listed: dict[str, dict[str, str]] = defaultdict(dict)
     for file in sorted(plan.layout.kustomization_files):
         base = posixpath.dirname(file)
-        content = plan.layout.kustomizations.get(base)
-        # If a deployer names the directory, a build without its patches would be a guess.
-        if not content or content.get("kind") == "Component" or base in plan.graph.deployments:
-            continue
+        is_buildable = base in kustomizations and kustomizations[base].get("kind") != "Component"
         for spec, path in router.iter_entries(file):
-            if path in (base, file) and base not in inputs(spec.name):
-                name, destination = f"{base} ({spec.name})", spec.destination or spec.name
-                yield RenderTarget(
-                    name, file, Overlay(base), destination=destination, is_configured=True
-                )
+            # If a deployer names the directory, a build without its patches would be a guess.
+            if path in (base, file) and is_buildable and base not in plan.graph.deployments:
+                listed[spec.name][base] = file
+    for key, spec in router.declared.items():
+        bases = listed[spec.name]
+        used = list_cluster_inputs(plan, router, spec.name) if bases else set()
+        for base in bases:
+            used |= set(walk_includes([base], kustomizations)) - {base}
+        for base in sorted(bases.keys() - used):
+            name, file = f"{base} ({spec.name})", bases[base]
+            yield RenderTarget(name, file, Overlay(base), destination=key, is_configured=True)
 
 
 def list_cluster_inputs(plan: Plan, router: ClusterRouter, cluster: str) -> set[str]:

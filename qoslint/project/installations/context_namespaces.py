@@ -103,7 +103,8 @@ def report_configured_context(
             remedy = _describe_remedy(installations, installation, obj, namespaces[0], printed)
             message = (
                 f"No LimitRange or quota under `context` applies to {obj.kind} {obj.name}, because "
-                f"it states no namespace. They apply in {join_truncated(namespaces)}. {remedy}"
+                f"it states no namespace. Those objects are in {join_truncated(namespaces)}. "
+                f"{remedy}"
             )
             return Notice(message, kind=NoticeKind.HINT, concerns_every_change=True)
     return None
@@ -137,7 +138,7 @@ def report_shared_charts(
     )
     for chart in sorted({item.chart.directory for item in unplaced if item.chart}):
         message = (
-            f"The chart in {chart or '.'}/ is checked in the namespace default, because its "
+            f"The chart in {chart or '.'}/ is checked in the `default` namespace, because its "
             f"clusters have different namespaces. {installations.describe_cluster_releases(chart)}"
         )
         yield Notice(message, kind=NoticeKind.HINT, concerns_every_change=True)

@@ -159,9 +159,7 @@ class Installations:
     def describe_cluster_releases(self, chart: str) -> str:
         """Return sentences with the `charts` entries that give each cluster its own release."""
         if chart in self.config.rendering.charts:
-            return (
-                f"Under `charts` in {self._file}, give it an environment named after each cluster."
-            )
+            return "Under `charts`, give the chart one environment named after each cluster."
         releases: list[GuessedRelease] = []
         for release in self.list_releases(chart):
             variant = "" if release.environment == DEFAULT_VARIANT else release.environment

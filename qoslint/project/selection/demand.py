@@ -27,6 +27,7 @@ from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part
 from qoslint.engine.kinds import Extent
 from qoslint.gitops.objects import DEPLOYING_KINDS
+from qoslint.project.installations.cluster_inputs import list_cluster_inputs
 from qoslint.project.revision_loader import RevisionLoader
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.footprint import FootprintReader, collect_context_paths
@@ -57,15 +58,26 @@ def _find_needed(run_spec: RunSpec, discovery: Discovery) -> list[Part]:
     if _is_every_cluster_needed(selector, discovery):
         return skipped
     demand = _build_demand(selector, run_spec, discovery)
+    unmet = _find_unmet_paths(selector, discovery)
     needed = []
     for part in skipped:
         # A path selects all that its GitOps objects deploy.
         may_select = not run_spec.has_all_paths and part.summary.has_any_kind(DEPLOYING_KINDS)
         is_declarer = may_select and selector.has_part_under_paths(part)
-        is_required = is_declarer or part.key in run_spec.needs.parts
+        is_listed = part.target is not None and unmet.contains_any(part.target.inputs)
+        is_required = is_declarer or is_listed or part.key in run_spec.needs.parts
         if is_required or selector.may_have_objects(part) or demand.is_context(part):
             needed.append(part)
     return needed
+
+
+def _find_unmet_paths(selector: Selector, discovery: Discovery) -> PathSet:
+    """Return the `paths` that no target of --cluster reads. What does read them may be a gap."""
+    spec = selector.router.find_spec(selector.selection.cluster)
+    if not (spec and spec.declared) or selector.selection.change:
+        return PathSet.from_paths(())
+    used = list_cluster_inputs(discovery.plan, selector.router, spec.name)
+    return PathSet.from_paths(set(spec.paths) - used - {"."})
 
 
 def _is_every_cluster_needed(selector: Selector, discovery: Discovery) -> bool:

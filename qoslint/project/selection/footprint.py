@@ -105,7 +105,7 @@ class FootprintReader:
             words = split_variant(graph.variants.find(route))
             related = (item for item in self._variants if _is_nested(words, split_variant(item)))
             return frozenset(map(router.name_variant, related))
-        if former := router.find_former(route):
+        if former := router.find_former_clusters(route):
             return frozenset(map(router.name_cluster, former | graph.environments))
         # The hub shares context with its environments.
         detected = router.find_detected(route)

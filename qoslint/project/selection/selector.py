@@ -244,6 +244,7 @@ class Selector:
         if not routes:
             return
         clusters = {name for route in routes for name in self.router.find_names(route)}
+        context = collect_context_paths(self._run_spec.config)
         has_standalone = any(map(self.router.is_standalone, routes))
         for item in self._discovery.invalid:
             if not (item.is_broken and item.is_finding) or self.has_document(item):
@@ -252,8 +253,7 @@ class Selector:
             if self._discovery.plan.graph.is_ignored(route):
                 continue
             # Under the paths, only a failure that predates the change is unselected.
-            is_named = collect_context_paths(self._run_spec.config).contains_any(item.inputs)
-            may_reach = is_named or self._may_apply_in(route, clusters)
+            may_reach = context.contains_any(item.inputs) or self._may_apply_in(route, clusters)
             may_apply = may_reach and not self._is_under_paths(item)
             is_context = may_apply and _has_mention(item, _has_context, read)
             # A target may look standalone only because its deployer is broken.

@@ -68,6 +68,11 @@ BASE_AS_CONTEXT = configure("paths: [web], context: [platform]")
 RELEASE_IN = "charts: [{path: web, environments: {%s: {}}}]"
 TWO_BUILDS = resize_limit("small", "1Gi") | resize_limit("large", "4Gi")
 PATCHED = resize_limit("small", "1Gi") | {"platform/limits.yaml": LIMITS.replace("1Gi", "8Gi")}
+ENVIRONMENTS = {
+    "limits/production/limits.yaml": LIMITS,
+    "limits/staging/limits.yaml": LIMITS.replace("1Gi", "4Gi"),
+    "argo/apps.yaml": app("a", "limits/production") + app("b", "limits/staging"),
+}
 
 ERROR = "QOS203"
 NO_CLUSTER = "in no cluster"
@@ -123,6 +128,15 @@ ROWS = {
         PLAIN | ARGO, configure("paths: [web, platform]", "{name: lab, paths: [argo]}"), UNUSED_PATH
     ),
     "file of an overlay": Row(OVERLAY, configure("paths: [web/pod.yaml, platform]"), UNUSED_PATH),
+    "selected cluster": Row(OVERLAY | TWO_CLUSTERS, LISTED, UNUSED_PATH, ("--cluster=prod",)),
+    "context with the cluster's environment": Row(
+        PLAIN | ENVIRONMENTS, configure("paths: [web], context: [limits]"), ERROR
+    ),
+    "context with other environments": Row(
+        PLAIN | ENVIRONMENTS,
+        "clusters: [{name: main, paths: [web], context: [limits]}]",
+        NO_CONTEXT,
+    ),
     "base": Row(OVERLAY | STAGING, configure("paths: [web, platform]", "{name: staging}"), ERROR),
     "base of a deployed overlay": Row(
         OVERLAY | STAGING | {"argo/apps.yaml": app("web", "staging", "name: staging")},
@@ -254,6 +268,7 @@ def test_other_directories_of_the_deployer_do_not_join(history):
     ("files", "paths"),
     [
         (OVERLAY | STAGING, "web, staging"),
+        (OVERLAY | STAGING | {"top/kustomization.yaml": "resources: [../staging]"}, "web, staging"),
         (OVERLAY | STAGING | {"argo/apps.yaml": app("web", "staging")}, "web, argo"),
         (
             OVERLAY

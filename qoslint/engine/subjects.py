@@ -168,7 +168,7 @@ def collect_objects(run: CheckInput) -> Iterator[CheckSubject]:
         affected = []
         for cluster in sorted(run.router.find_names(obj.route)):
             is_only_context = cluster in context and obj.is_under(context[cluster])
-            if not is_only_context:
+            if obj.route.listed.path or not is_only_context:
                 affected.append(AffectedObject(_label_object(obj), cluster))
         if affected and run.is_selected(obj.id):
             yield CheckSubject(ObjectView(obj), tuple(affected))

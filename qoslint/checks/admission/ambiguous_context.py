@@ -13,13 +13,16 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     for obj, alternative in workload.evaluated.alternatives:
         name = f"{obj.kind} {obj.name}"
         effect = _describe_effect(workload.pod, alternative)
+        # The entry point of a listed directory would add all of its other directories too.
+        is_listed = workload.evaluated.workload.object.route.listed.path
+        file = obj.origin_file if is_listed and not obj.is_chart_output else obj.file
         yield Problem(
             workload.ref("metadata", "name"),
-            f"qoslint cannot tell whether {name} in {obj.file} is deployed together with "
+            f"qoslint cannot tell whether {name} in {file} is deployed together with "
             f"{OBJECT}. If it is, the workload {effect}.",
             (RelatedField(obj.field_ref(("metadata", "name")), name),),
-            group_key=f"{name} in {obj.file}: {effect}",
-            help=f"If they are deployed together, add `context: [{obj.file}]` to .qoslint.yaml. "
+            group_key=f"{name} in {file}: {effect}",
+            help=f"If they are deployed together, add `context: [{file}]` to .qoslint.yaml. "
             "Otherwise, list each cluster under `clusters` there, with its `name` and `paths`.",
         )
 

@@ -27,6 +27,7 @@ from qoslint.cluster.assembly.members import (
     list_configured_context,
 )
 from qoslint.cluster.assembly.names import STANDALONE, MadeUpName, is_standalone_name
+from qoslint.cluster.assembly.scopes import is_scope_object
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.assembly.standalone import StandaloneTargets
 from qoslint.core.errors import format_suggestion
@@ -106,6 +107,10 @@ class ClusterRouter:
     def list_specs(self, route: Route) -> list[ClusterSpec]:
         """Return the settings of the clusters, or of the variant, in which a route is checked."""
         return list(filter(None, map(self.find_spec, sorted(self.find_names(route)))))
+
+    def is_configured(self, route: Route) -> bool:
+        """Return whether a route ends in a cluster that the configuration names."""
+        return not all(map(is_standalone_name, self._names & self.find_names(route)))
 
     def is_standalone(self, route: Route) -> bool:
         """Return whether a route ends in no cluster."""
@@ -273,7 +278,9 @@ def assign_members(
         members = add_context(members, context, spec.namespace)
         named = PathSet.from_paths({*spec.context, *context_paths} - {"."})
         for entry in sorted(named.paths):
-            members = add_included_context(members, entry, named, inventory, spec.namespace)
+            members = add_included_context(
+                members, entry, named, inventory, spec.namespace, router.is_configured
+            )
         yield spec, members
 
     names = [members.name for _, members in groups]
@@ -305,8 +312,9 @@ def _list_option_context(paths: Iterable[str], inventory: Inventory) -> list[Inv
 
 
 def _collect_by_paths(
-    specs: Sequence[ClusterSpec], items: Iterable[InventoryItem], router: ClusterRouter
+    specs: Sequence[ClusterSpec], items: Sequence[InventoryItem], router: ClusterRouter
 ) -> Iterator[tuple[ClusterSpec, ClusterMembers]]:
+    scope_objects = [item.object for item in items if is_scope_object(item.object)]
     by_name = defaultdict(list)
     for item in items:
         for name in router.find_configured(item.route):
@@ -317,11 +325,19 @@ def _collect_by_paths(
         checked = [
             item
             for item in by_name[spec.name]
-            if item.object.file == STDIN or not context.contains(item.object.file)
+            if item.object.file == STDIN
+            or not context.contains(item.route.listed.path or item.object.file)
         ]
         members = _place(collect_members(spec, checked), router, Placement("configured", spec.name))
         text = f"configured paths {join_truncated(spec.paths)}"
+        # What a listed directory leaves behind in its detected cluster may still apply to it.
+        former = {name for item in checked for name in router.find_former_clusters(item.route)}
+        siblings = (obj for obj in scope_objects if former & router.find_detected(obj.route))
         return members._replace(
+            possible=(
+                *members.possible,
+                *(obj for obj in siblings if not members.contains(obj.route)),
+            ),
             evidence=ClusterEvidence(text, _CONFIGURATION),
             is_guessed=router.has_guessed_members(spec.name),
         )

@@ -24,7 +24,7 @@ from qoslint.discovery.patches import PatchedObject
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Plan, TargetStatus
 from qoslint.renderers.kustomize.references import walk_includes
-from qoslint.source.document import Document, DocumentKey, Route, Source
+from qoslint.source.document import Document, DocumentKey, Route, Source, parse_valid_documents
 from qoslint.source.text_fields import find_field_values
 from qoslint.source.worktree import STDIN
 
@@ -242,6 +242,15 @@ class Inventory:
             ):
                 items.append(item)
         return items
+
+    def is_as_written(self, obj: KubeObject) -> bool:
+        """Return whether a build leaves an object as it is in its file, apart from the metadata."""
+        documents = parse_valid_documents(obj.origin_file, self._read_text(obj.origin_file) or "")
+        return any(
+            written.namespace in (None, obj.namespace)
+            and {**written.data, "metadata": obj.metadata} == obj.data
+            for written in chain.from_iterable(map(iter_objects, documents))
+        )
 
     def find_build(self, obj: KubeObject) -> str:
         """Return the directory that is rendered to an object, or else the object's file."""

@@ -162,19 +162,32 @@ def add_context(
 
 
 def add_included_context(
-    members: ClusterMembers, entry: str, named: PathSet, inventory: Inventory, namespace: str
+    members: ClusterMembers,
+    entry: str,
+    named: PathSet,
+    inventory: Inventory,
+    namespace: str,
+    is_configured: Callable[[Route], bool],
 ) -> ClusterMembers:
     """Apply the objects that are written under an entry of context, but built from elsewhere.
 
     A build that is `named` as context too, or is among the members, takes precedence. If the builds
-    disagree about an object, none of them applies, and the members get a gap.
+    disagree about an object, none of them applies, and the members get a gap. Neither does a
+    version that is patched for another cluster, whose routes `is_configured` accepts.
     """
     items, conflicting = _choose_environment(inventory.list_included(entry), members, inventory)
     chosen = []
     for copies in group_by(items, lambda item: item.object.origin_file).values():
-        if not any(named.contains(item.object.file) for item in copies):
-            listed = [item for item in copies if inventory.find_build(item.object) in named.paths]
-            chosen += listed or [item for item in copies if members.contains(item.route)] or copies
+        if any(named.contains(item.object.file) for item in copies):
+            continue
+        listed = [item for item in copies if inventory.find_build(item.object) in named.paths]
+        own = listed or [item for item in copies if members.contains(item.route)]
+        usable = own or [
+            i for i in copies if not is_configured(i.route) or inventory.is_as_written(i.object)
+        ]
+        chosen += usable
+        names = {item.object.name for item in usable}
+        conflicting += (item for item in copies if not own and item.object.name not in names)
     for rivals in group_by(chosen, attrgetter("object.origin_file", "object.namespace")).values():
         builds = group_by(rivals, attrgetter("object.target", "route")).values()
         agreed = set.intersection(*(set(map(_identify_effect, build)) for build in builds))
@@ -217,7 +230,15 @@ def _report_builds(entry: str, items: Sequence[InventoryItem], inventory: Invent
         f"{obj.kind} {obj.name} from {entry} is not applied, because it differs between the "
         f"builds of {join_truncated(builds)}."
     )
-    remedy = f"Replace {entry} under `context` or --context with the one that you deploy."
+    if len(builds) == 1:
+        message = (
+            f"{obj.kind} {obj.name} from {entry} is not applied, because {builds[0]} changes it "
+            "for another cluster."
+        )
+    remedy = (
+        f"Replace {entry} under `context` or --context with the overlay that the cluster runs. "
+        "If it runs a base as it is, list that base under its `paths`."
+    )
     return Gap(GapCause.MISSING_CONTEXT, entry, message=message, remedy=remedy)
 
 

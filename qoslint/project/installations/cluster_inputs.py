@@ -8,9 +8,11 @@ it gets. Discovery therefore runs again, to build the base and to render the cha
 
 from __future__ import annotations
 
+import os
 import posixpath
 from collections import defaultdict
 from collections.abc import Iterator
+from pathlib import Path
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.config.loader import Config
@@ -33,11 +35,11 @@ def add_cluster_inputs(options: RenderOptions, config: Config, plan: Plan) -> Re
             is_agreed = len({spec.namespace for spec in specs}) == 1
             if is_agreed and any(spec.is_namespace_stated for spec in specs):
                 namespaces[target.route] = specs[0].namespace
-    bases = tuple(_iter_listed_bases(plan, router))
+    bases = tuple(_iter_listed_bases(plan, router, config.root))
     return options._replace(cluster_namespaces=namespaces, listed_bases=bases)
 
 
-def _iter_listed_bases(plan: Plan, router: ClusterRouter) -> Iterator[RenderTarget]:
+def _iter_listed_bases(plan: Plan, router: ClusterRouter, root: Path) -> Iterator[RenderTarget]:
     """Yield a build of each base for the clusters that list it, and get nothing from it yet."""
     kustomizations = plan.layout.kustomizations
     listed: dict[str, dict[str, str]] = defaultdict(dict)
@@ -50,7 +52,10 @@ def _iter_listed_bases(plan: Plan, router: ClusterRouter) -> Iterator[RenderTarg
                 listed[spec.name][base] = file
     for key, spec in router.declared.items():
         bases = listed[spec.name]
-        used = list_cluster_inputs(plan, router, spec.name) if bases else set()
+        # Under --config-from, a missing path may be an overlay that the change renames.
+        if not bases or not all(os.path.lexists(root / path) for path in spec.paths):
+            continue
+        used = list_cluster_inputs(plan, router, spec.name)
         for base in bases:
             used |= set(walk_includes([base], kustomizations)) - {base}
         for base in sorted(bases.keys() - used):

@@ -138,8 +138,8 @@ def report_shared_charts(
     )
     for chart in sorted({item.chart.directory for item in unplaced if item.chart}):
         message = (
-            f"The chart in {chart or '.'}/ is checked in the `default` namespace, because its "
-            f"clusters have different namespaces. {installations.describe_cluster_releases(chart)}"
+            f"Clusters with different namespaces share the chart in {chart or '.'}/, so they check "
+            f"it in the `default` namespace. {installations.describe_cluster_releases(chart)}"
         )
         yield Notice(message, kind=NoticeKind.HINT, concerns_every_change=True)
 

@@ -94,8 +94,15 @@ class FootprintReader:
         return replace(footprint, clusters=footprint.clusters | self.find_related_names(route))
 
     def may_apply_anywhere(self, summary: TargetSummary, route: Route) -> bool:
-        """Return whether a summary has context objects that a script may apply to any cluster."""
-        return self.router.is_standalone(route) and summary.has_any_kind(SCOPE_KINDS)
+        """Return whether a summary has context objects that may apply in any cluster."""
+        is_left_behind = not self._former_clusters.isdisjoint(self.router.find_detected(route))
+        is_unplaced = is_left_behind or self.router.is_standalone(route)
+        return is_unplaced and summary.has_any_kind(SCOPE_KINDS)
+
+    @cached_property
+    def _former_clusters(self) -> set[str]:
+        routes = (target.route for target in self._discovery.plan.targets)
+        return {name for route in routes for name in self.router.find_former_clusters(route)}
 
     def _find_related_names(self, route: Route) -> frozenset[str]:
         """Return the other clusters and variants that share objects with a route's clusters."""

@@ -137,6 +137,23 @@ ROWS = {
         "clusters: [{name: main, paths: [web], context: [limits]}]",
         NO_CONTEXT,
     ),
+    "context patched for another cluster": Row(
+        PLAIN | PATCHED,
+        configure("paths: [web], context: [platform]", "{name: lab, paths: [small]}"),
+        NO_CONTEXT,
+    ),
+    "context shared with another cluster": Row(
+        PLAIN | INCLUDED,
+        configure(
+            "paths: [web], context: [platform/limits.yaml]", "{name: lab, paths: [platform]}"
+        ),
+        ERROR,
+    ),
+    "entry point as context": Row(
+        PLAIN | {"argo/apps.yaml": app("web", "web") + app("platform", "platform")},
+        configure("paths: [web], context: [argo]"),
+        ERROR,
+    ),
     "base": Row(OVERLAY | STAGING, configure("paths: [web, platform]", "{name: staging}"), ERROR),
     "base of a deployed overlay": Row(
         OVERLAY | STAGING | {"argo/apps.yaml": app("web", "staging", "name: staging")},
@@ -291,6 +308,22 @@ def test_listed_chart_gets_the_version_of_its_cluster(history):
     config = configure("paths: [platform]", "{name: old, paths: [web], kubernetes: '1.32'}")
     history.commit(build_files(CHART | ARGO | chart, config))
     assert list_pods(history) == ["old: shop/web"]
+
+
+@pytest.mark.parametrize("options", [[], ["--staged"], ["--cluster=prod"]])
+def test_limit_range_of_another_directory_may_apply(history, options):
+    files = PLAIN | {"argo/apps.yaml": app("web", "web") + app("platform", "platform")}
+    history.commit(build_files(files, configure("paths: [web]"), FITS))
+    stage(history, build_files(files, configure("paths: [web]")))
+    assert [item["rule"] for item in check(history, *options)["findings"]] == ["QOS216"]
+    assert find_setting(history, "context:") == "context: [platform/limits.yaml]"
+
+
+def test_renamed_overlay_does_not_deploy_its_base(history):
+    history.commit(build_files(OVERLAY | STAGING, configure("paths: [web, staging, platform]")))
+    history.git("mv", "staging", "live")
+    stage(history, {CONFIG: configure("paths: [web, live, platform]")})
+    assert history.status("check", "--staged", "--config-from=HEAD") == 0
 
 
 def test_printed_destination_decides(history):

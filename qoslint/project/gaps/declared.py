@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from functools import cache, partial
+from functools import cache
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.manifests.objects import KubeObject
@@ -19,6 +19,7 @@ from qoslint.project.gaps.inputs import build_file_gap
 from qoslint.project.installations.cluster_inputs import list_cluster_inputs
 from qoslint.project.selection.types import name_target
 from qoslint.renderers.target import RenderTarget
+from qoslint.source.paths import iter_parents
 from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import SkipReason, WorkTree
 
@@ -58,7 +59,13 @@ def find_unmet_paths(
 ) -> dict[Gap, list[KubeObject]]:
     """Return a gap for each entry of `paths` with the objects under it that its cluster lacks."""
     lacking: dict[tuple[str, str], list[KubeObject]] = {}
-    inputs = cache(partial(list_cluster_inputs, plan, router))
+
+    @cache
+    def list_used_paths(cluster: str) -> set[str]:
+        own = (part for part in plan.parts if cluster in router.find_names(part.route))
+        directories = (iter_parents(part.file) for part in own)
+        return list_cluster_inputs(plan, router, cluster).union(*directories)
+
     for obj in objects:
         file = obj.route.listed.path or obj.origin_file
         # An entry point under the paths decides where its objects go.
@@ -69,7 +76,7 @@ def find_unmet_paths(
             # A directory that the cluster uses may also have the overlays of other clusters.
             is_foreign = any(other.declared for other in router.list_specs(obj.route))
             needed = path if is_foreign else file
-            if spec.name not in decided and needed not in inputs(spec.name):
+            if spec.name not in decided and needed not in list_used_paths(spec.name):
                 lacking.setdefault((spec.name, needed), []).append(obj)
     return {_build_path_gap(*key, group, router): group for key, group in lacking.items()}
 

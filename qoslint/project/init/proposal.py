@@ -24,10 +24,11 @@ from qoslint.discovery.inference.variants import split_variant
 from qoslint.discovery.layout import CHART_TESTS
 from qoslint.discovery.targets import TargetStatus
 from qoslint.project.installations.chart_entries import GuessedRelease
+from qoslint.project.installations.cluster_inputs import list_cluster_inputs
 from qoslint.project.state import ProjectState
 from qoslint.source.annotated_yaml import is_yaml_safe
 from qoslint.source.document import Route
-from qoslint.source.paths import find_enclosing, iter_parents
+from qoslint.source.paths import find_enclosing, is_under_any, iter_parents
 
 _MAX_NAME_LENGTH = 253
 _FAILURES = (GapCause.RENDER_FAILED, GapCause.STANDALONE)
@@ -168,9 +169,14 @@ def _add_paths(
         candidates = sorted({route.file for route in needed})
         files = [file for file in candidates if cluster.name in groups[file]]
         paths = (leftovers if is_leftover else layout).find_paths(files, cluster.name)
+        unbuilt = plan.layout.kustomizations.keys() - list_cluster_inputs(
+            plan, router, cluster.name
+        )
         for path, file in paths.items():
             if file in omissions:
                 entry.omitted[path] = omissions[file]
+            elif path in unbuilt and not is_leftover:  # Listing a base would deploy it.
+                entry.paths += (i for i in files if is_under_any([path], i) and is_yaml_safe(i))
             else:
                 entry.paths.append(path)
         if is_leftover:

@@ -326,6 +326,21 @@ def test_renamed_overlay_does_not_deploy_its_base(history):
     assert history.status("check", "--staged", "--config-from=HEAD") == 0
 
 
+@pytest.mark.parametrize("base", ["shared", "shared/web"])
+def test_init_does_not_deploy_a_base(history, base):
+    files = {
+        f"{base}/kustomization.yaml": "resources: [pod.yaml]",
+        f"{base}/pod.yaml": POD.replace("MEMORY", FITS),
+        "shared/secret.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: token}}",
+        "db/pod.yaml": POD.replace("MEMORY", FITS).replace("web", "db"),
+        "overlays/prod/kustomization.yaml": f"resources: [../../{base}]",
+    }
+    history.commit(files).run("init", "--write")
+    assert "\n      - shared" in (history.root / CONFIG).read_text()
+    assert list_pods(history) == ["default: shop/db", "prod: shop/web"]
+    assert list_outcomes(history) == set()
+
+
 def test_printed_destination_decides(history):
     history.commit(build_files(PLAIN | TWO_CLUSTERS, LISTED))
     setting = find_setting(history, "destination:")

@@ -168,6 +168,12 @@ class Plan:
         """The parts of which only a summary is known."""
         return [part for part in self.parts if not part.is_loaded]
 
+    @cached_property
+    def definitions(self) -> Mapping[tuple[str, Route], RenderTarget]:
+        """The targets that could be resolved, by name and route."""
+        targets = self.targets
+        return {(item.name, item.route): item.definition for item in targets if item.definition}
+
     def list_values_users(
         self, providers: Iterable[TargetStatus], files: Collection[str]
     ) -> list[TargetStatus]:

@@ -101,7 +101,7 @@ class BaseEvidence:
         if not peers:
             return failure
         known = {key for peer in peers for key in peer.missing_values}
-        if target := self._head_targets.get(name_target(failure)):
+        if target := self._head.discovery.plan.definitions.get(name_target(failure)):
             known.update(target.pipeline_keys)
         templates = filter(is_under_templates, (failure.file, *failure.inputs))
         has_same_templates = not any(map(self._files.is_edited, templates))
@@ -256,7 +256,7 @@ class BaseEvidence:
 
     def _find_renamed(self, name: str, route: Route) -> TargetStatus | None:
         """Find a removed deployer or configured release with the same directory and file."""
-        new = self._head_targets.get((name, route))
+        new = self._head.discovery.plan.definitions.get((name, route))
         if new is None or not (new.deployer or new.is_configured):
             return None
         place = self.find_old_path(new.declared_at.file), new.directory, new.destination
@@ -266,7 +266,7 @@ class BaseEvidence:
 
     def find_former_name(self, name: str, route: Route) -> str:
         """Return the name that a configured release had before its `release` or `namespace`."""
-        new = self._head_targets.get((name, route))
+        new = self._head.discovery.plan.definitions.get((name, route))
         old = self._find_old_target(name, route) if new and new.is_configured else None
         return old.name if old else name
 
@@ -316,11 +316,6 @@ class BaseEvidence:
             if target and (old.name, old.route) not in self._head_names:
                 removed[target.declared_at.file, target.directory, target.destination].append(old)
         return removed
-
-    @cached_property
-    def _head_targets(self) -> Mapping[TargetName, RenderTarget]:
-        targets = self._head.discovery.plan.targets
-        return {(item.name, item.route): item.definition for item in targets if item.definition}
 
     @cached_property
     def _head_names(self) -> set[TargetName]:

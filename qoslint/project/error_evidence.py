@@ -14,7 +14,6 @@ from qoslint.core.serialization import compute_digest
 from qoslint.core.span import get_at_path
 from qoslint.core.verdicts import DeploymentStatus, Evidence, Fault, Loss
 from qoslint.discovery.inference.deployment_status import DeploymentStatuses
-from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
 from qoslint.project.selection.footprint import collect_context_paths
@@ -77,8 +76,8 @@ class ErrorEvidence:
 
     def collect(self, document: Document, fault: Fault) -> Evidence:
         """Return the status of an object, and the doubts about the values that it is built from."""
-        target = self._targets.get(name_target(document))
-        doubts = target.definition.doubts if target and target.definition else ()
+        target = self._state.discovery.plan.definitions.get(name_target(document))
+        doubts = target.doubts if target else ()
         guesses = self._find_guesses(document.source.route)
         return Evidence(fault, self._find_deployment_status(document), (*guesses, *doubts))
 
@@ -108,11 +107,9 @@ class ErrorEvidence:
 
     def _find_deployment_status(self, document: Document) -> DeploymentStatus:
         source = document.source
-        target = self._targets.get(name_target(document))
-        if target and target.definition and source.rendered:
-            return self._deployment_statuses.find_for_target(
-                target.definition, source.rendered.inputs
-            )
+        target = self._state.discovery.plan.definitions.get(name_target(document))
+        if target and source.rendered:
+            return self._deployment_statuses.find_for_target(target, source.rendered.inputs)
         # The configuration names the rest, such as snapshots, context and node profiles.
         is_discovered = source.path in self._files and not self._context.contains(source.path)
         return (
@@ -141,11 +138,6 @@ class ErrorEvidence:
     @cached_property
     def _guessed_routes(self) -> Mapping[Route, str]:
         return self._state.discovery.guessed_routes
-
-    @cached_property
-    def _targets(self) -> Mapping[TargetName, TargetStatus]:
-        targets = self._state.discovery.plan.targets
-        return {(target.name, target.route): target for target in targets if target.definition}
 
     @cached_property
     def _inputs(self) -> set[TargetName]:

@@ -30,7 +30,6 @@ class SharedValues:
         self._state, self._unseen = state, UnseenDeployments(state)
         self._plan, self._find_clusters = state.discovery.plan, state.selector.router.find_names
         targets = [item.definition for item in self._plan.targets if item.definition]
-        self._by_name = {(target.name, target.route): target for target in targets}
         self._by_id = {target.id: target for target in targets}
 
     def add_edit_places(self, group: Sequence[Violation]) -> list[Violation]:
@@ -53,7 +52,7 @@ class SharedValues:
     def _list_chain(self, item: Violation) -> list[RenderTarget]:
         """Return a violation's release, then the targets that render its deployer or values."""
         document = self._state.documents[item.ref.object.source, item.ref.object.document]
-        release = self._by_name.get(name_target(document))
+        release = self._plan.definitions.get(name_target(document))
         chain = [release] if release else []
         for target in chain:
             sources = [values.source.id for values in target.values_documents]

@@ -140,7 +140,7 @@ class Inventory:
         self._list_unbuilt_names = cache(self._search_unbuilt_names)
         self.list_included = cache(self._list_included)
         self._interner = interner = ValueInterner()
-        plan = discovery.plan
+        self._plan = plan = discovery.plan
         all_items = []
         for source, documents in groupby(ordered, attrgetter("source")):
             for obj in _iter_marked_objects(source, documents, plan):
@@ -254,12 +254,8 @@ class Inventory:
 
     def find_build(self, obj: KubeObject) -> str:
         """Return the directory that is rendered to an object, or else the object's file."""
-        return self._directories.get((obj.target.name, obj.route)) or obj.file
-
-    @cached_property
-    def _directories(self) -> Mapping[tuple[str, Route], str]:
-        targets = filter(None, (item.definition for item in self.targets))
-        return {(target.name, target.route): target.directory for target in targets}
+        target = self._plan.definitions.get((obj.target.name, obj.route))
+        return target.directory if target and target.directory else obj.file
 
     def _find_range(self, path: str) -> tuple[int, int]:
         if path in (".", ""):

@@ -30,9 +30,9 @@ def iter_unassigned_gaps(
     objects: Iterable[KubeObject], plan: Plan, tree: WorkTree
 ) -> Iterator[Gap]:
     """Yield a gap for each file or target that has some of the objects, which no cluster gets."""
-    targets = {(item.name, item.route): item.definition for item in plan.targets}
     for key, group in group_by(objects, lambda obj: name_target(obj.document)).items():
-        gap, target = build_file_gap(GapCause.NO_CLUSTER, group[0].file, tree), targets.get(key)
+        gap = build_file_gap(GapCause.NO_CLUSTER, group[0].file, tree)
+        target = plan.definitions.get(key)
         if target is None:
             yield gap
         elif target.deployer or target.is_configured:

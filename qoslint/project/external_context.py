@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.cluster.assembly.inventory import build_inclusion_filter
 from qoslint.cluster.manifests.kinds import CONTEXT_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.config.loader import Config
@@ -204,14 +205,11 @@ def replace_with_trusted_context(
 def _iter_included(discovery: Discovery, config: Config, context: PathSet) -> Iterator[Document]:
     """Yield the context objects that are built from the paths, but not for a checked cluster."""
     router = ClusterRouter(config.clusters, discovery.plan.graph, discovery.plan.detected_variants)
+    is_included = build_inclusion_filter(context.paths, discovery.plan)
     for document in discovery.documents:
         route = document.source.route
         is_checked = router.list_specs(route) and not router.is_standalone(route)
-        if is_checked or context.contains(route.file):
-            continue
-        if any(
-            obj.kind in CONTEXT_KINDS and obj.is_under(context) for obj in iter_objects(document)
-        ):
+        if not is_checked and any(map(is_included, iter_objects(document))):
             yield document
 
 

@@ -5,7 +5,10 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable
 
+from qoslint.cluster.assembly.inventory import build_inclusion_filter
 from qoslint.cluster.assembly.spec import build_kind_filter
+from qoslint.cluster.manifests.kinds import CONTEXT_KINDS
+from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import select_notices
 from qoslint.discovery.plan.scanner import Scanner
@@ -17,7 +20,7 @@ from qoslint.project.installations.cluster_inputs import add_cluster_inputs
 from qoslint.project.run_spec import RunSpec
 from qoslint.renderers.options import RenderOptions
 from qoslint.rendering.shared_renders import SharedRenders
-from qoslint.source.paths import PathSet
+from qoslint.source.paths import PathSet, is_under_any
 from qoslint.source.worktree import WorkTree
 
 
@@ -41,36 +44,51 @@ class RevisionLoader:
         self._wanted = wanted
         self.shared = shared
         self._remotes = dict(config.rendering.remotes)
+        self._context_builds: set[str] = set()
         self._kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
 
     def discover(self) -> Discovery:
         """Find all targets and their clusters, with the remote sources that are fetched so far."""
-        config, named = self.run_spec.config, self.run_spec.selection.paths
-        configured = config.local_context if config.is_release else []
-        if config.directory is not None:
-            configured = [config.directory, *config.rendering.cluster_paths]
-        paths = [*named, *config.context_paths]
-        paths += (path for path in configured if os.path.lexists(self.tree.root / path))
-
-        def create_scanner(options: RenderOptions) -> Scanner:
-            return Scanner(
-                self.tree, paths, self._kind_filter, options, self.shared, frozenset(named)
-            )
-
-        options = first = config.rendering._replace(
+        config = self.run_spec.config
+        options = config.rendering._replace(
             mounts=self.fetcher.mounts, wanted=self._wanted, remotes=self._remotes
         )
-        if any(spec.is_namespace_stated for spec in config.clusters):
-            first = options._replace(wanted=PathSet.from_paths(()))  # Render each chart only once.
-        self.scanner = create_scanner(first)
+        plan_only = options._replace(wanted=PathSet.from_paths(()))
+        paths = []
+        if config.directory is not None:
+            paths = [config.directory, *config.rendering.cluster_paths]
+        elif config.is_release and config.local_context:
+            self._context_builds = self._find_context_builds(plan_only)
+            paths = [*config.local_context, *sorted(self._context_builds)]
+
+        # A chart is not rendered until the plan shows which cluster's namespace it gets.
+        first = plan_only if any(spec.is_namespace_stated for spec in config.clusters) else options
+        self.scanner = self._create_scanner(paths, first)
         self._read_external_context()
         found = self.scanner.discover()
         self._options = add_cluster_inputs(options, config, found.plan)
         if self._options != first:
-            self.scanner = create_scanner(self._options)
+            self.scanner = self._create_scanner(paths, self._options)
             found = self.scanner.discover()
         self._update(found)
         return self.discovery
+
+    def _create_scanner(self, configured: Iterable[str], options: RenderOptions) -> Scanner:
+        """Scan the paths of the command line, and those of `configured` that exist."""
+        named = self.run_spec.selection.paths
+        paths = [*named, *self.run_spec.config.context_paths]
+        paths += (path for path in configured if os.path.lexists(self.tree.root / path))
+        return Scanner(self.tree, paths, self._kind_filter, options, self.shared, frozenset(named))
+
+    def _find_context_builds(self, options: RenderOptions) -> set[str]:
+        """Return the overlays and entry points elsewhere in the project that include `context`."""
+        config = self.run_spec.config
+        context = PathSet.from_paths(config.local_context)
+        given = [*self.run_spec.selection.paths, *config.context_paths, *config.local_context]
+        scanner = self._create_scanner([options.project_directory, *config.local_context], options)
+        parts = scanner.discover().plan.parts
+        files = {part.route.file for part in parts if part.may_build(CONTEXT_KINDS, context)}
+        return {file for file in files if not is_under_any(given, file)}
 
     def keep_assumed_remotes(self, base: Discovery) -> None:
         """Discover again if `base` took a URL for this repository, and this revision does not.
@@ -120,8 +138,21 @@ class RevisionLoader:
         """Return what is loaded, with the `context` files from the revision of --config-from."""
         config = self.run_spec.config._replace(rendering=self._options)
         return replace_with_trusted_context(
-            self.discovery, self.tree, config, self._kind_filter, self.shared
+            self._restrict_context_builds(), self.tree, config, self._kind_filter, self.shared
         )
+
+    def _restrict_context_builds(self) -> Discovery:
+        """Keep only the context from the builds that include it. The rest is some cluster's."""
+        if not self._context_builds:
+            return self.discovery
+        config, documents = self.run_spec.config, []
+        paths = [*config.local_context, *config.context_paths]
+        is_included = build_inclusion_filter(paths, self.discovery.plan)
+        for document in self.discovery.documents:
+            is_given = document.source.path not in self._context_builds
+            if is_given or any(map(is_included, iter_objects(document))):
+                documents.append(document)
+        return self.discovery._replace(documents=tuple(documents))
 
 
 def _find_assumed_remotes(discovery: Discovery) -> dict[str, str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import bisect
 import re
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from itertools import chain, groupby
@@ -121,6 +121,23 @@ class InventoryItem:
         return self.interner.intern(self.object.data)
 
 
+def build_inclusion_filter(paths: Iterable[str], plan: Plan) -> Callable[[KubeObject], bool]:
+    """Return a test for the context objects that a target outside `paths` builds from them.
+
+    Such an object is written under the paths, or in a file that a kustomization there includes.
+    """
+    entries = plan.graph.drop_entry_directories(paths)
+    included = set(walk_includes(entries.paths, plan.layout.kustomizations))
+
+    def is_included(obj: KubeObject) -> bool:
+        if obj.kind not in CONTEXT_KINDS or entries.contains(obj.file):
+            return False
+        is_from_base = obj.origin_file in included and obj.is_under(entries)
+        return is_from_base or entries.contains(obj.origin_file)
+
+    return is_included
+
+
 class Inventory:
     """The relevant objects of a repository, sorted by file for fast lookup by path."""
 
@@ -230,18 +247,8 @@ class Inventory:
 
     def _list_included(self, path: str) -> list[InventoryItem]:
         """Return the context objects that targets outside `path` build from what is under it."""
-        entry = self.graph.drop_entry_directories([path])
-        included = set(walk_includes(entry.paths, self.layout.kustomizations))
-        items = []
-        for item in self.items:
-            obj = item.object
-            if obj.kind not in CONTEXT_KINDS or entry.contains(obj.file):
-                continue
-            if entry.contains(obj.origin_file) or (
-                obj.origin_file in included and obj.is_under(entry)
-            ):
-                items.append(item)
-        return items
+        is_included = build_inclusion_filter([path], self._plan)
+        return [item for item in self.items if is_included(item.object)]
 
     def is_as_written(self, obj: KubeObject) -> bool:
         """Return whether a build leaves an object as it is in its file, apart from the metadata."""

@@ -26,6 +26,8 @@ from qoslint.source.paths import is_under_any, iter_parents
 
 def add_cluster_inputs(options: RenderOptions, config: Config, plan: Plan) -> RenderOptions:
     """Return the options with the bases to build, and the namespaces that clusters give charts."""
+    if not any(spec.declared for spec in config.clusters):
+        return options
     router = ClusterRouter(config.clusters, plan.graph, plan.detected_variants)
     namespaces = {}
     for target in filter(None, (item.definition for item in plan.targets)):

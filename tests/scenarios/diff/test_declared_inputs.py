@@ -67,6 +67,8 @@ LISTED = configure("paths: [web, platform]")
 UNLISTED = configure("paths: [platform]")
 AS_CONTEXT = configure("paths: [web], context: [platform/limits.yaml]")
 BASE_AS_CONTEXT = configure("paths: [web], context: [platform]")
+SHARED_CONTEXT = "context: [platform]\n" + configure("paths: [web]")
+WITH_VALUES = ("web", "--set=a=b")
 RELEASE_IN = "charts: [{path: web, environments: {%s: {}}}]"
 TWO_BUILDS = resize_limit("small", "1Gi") | resize_limit("large", "4Gi")
 PATCHED = resize_limit("small", "1Gi") | {"platform/limits.yaml": LIMITS.replace("1Gi", "8Gi")}
@@ -211,8 +213,20 @@ ROWS = {
     "namespace of an environment's cluster": Row(
         BARE_CHART, configure("paths: [platform], namespace: shop") + RELEASE_IN % "prod", ERROR
     ),
-    "context with --set": Row(
-        CHART, "context: [platform]\n" + configure("paths: [web]"), ERROR, ("web", "--set=a=b")
+    "context with --set": Row(CHART, SHARED_CONTEXT, ERROR, WITH_VALUES),
+    "patched context with --set": Row(CHART | PATCHED, SHARED_CONTEXT, ERROR, WITH_VALUES),
+    "conflicting context with --set": Row(
+        CHART | TWO_BUILDS, SHARED_CONTEXT, NO_CONTEXT, WITH_VALUES
+    ),
+    "deployed context with --set": Row(
+        CHART
+        | {
+            "argo/apps.yaml": app("web", "web") + app("platform", "platform"),
+            "platform/limits.yaml": LIMITS.replace(", namespace: shop", ""),
+        },
+        SHARED_CONTEXT,
+        ERROR,
+        WITH_VALUES,
     ),
 }
 for name, layout in LAYOUTS.items():
@@ -396,6 +410,15 @@ def test_change_cannot_relax_included_context(history):
     )
     assert list_outcomes(history, "--staged") == set()
     assert list_outcomes(history, "--staged", "--config-from=HEAD") == {ERROR}
+
+
+def test_values_option_takes_only_the_context_from_an_overlay(history):
+    files = {
+        "lab/kustomization.yaml": "resources: [../large, own.yaml]",
+        "lab/own.yaml": LIMITS.replace("name: limits", "name: own"),
+    }
+    history.commit(build_files(CHART | resize_limit("large", "4Gi") | files, SHARED_CONTEXT))
+    assert list_outcomes(history, *WITH_VALUES) == set()
 
 
 def test_change_is_told_about_a_limit_range_in_no_cluster(history):

@@ -249,7 +249,9 @@ class ClusterRouter:
         if self._graph.find_clusters(route) or self._graph.is_ignored(route):
             return ""
         variant = self._graph.variants.find(route)
-        names = [f"{STANDALONE}/{variant}", variant, self._graph_names.get(variant, variant)]
+        names = [f"{STANDALONE}/{variant}", variant]
+        if route.variant:  # A cluster with a `destination` adopts only charts and commands.
+            names.append(self._graph_names.get(variant, variant))
         if not self._graph.evidence:  # `production` would share the context of the variant `prod`.
             names += (
                 name for name in self.declared if split_variant(name) == split_variant(variant)

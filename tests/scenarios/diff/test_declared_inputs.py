@@ -364,6 +364,18 @@ def test_init_does_not_deploy_a_base(history, base):
     assert list_outcomes(history) == set()
 
 
+@pytest.mark.parametrize(
+    ("settings", "cluster"), [("", "standalone/prod"), (", paths: [overlays/prod]", "prod")]
+)
+def test_destination_gets_an_overlay_only_if_it_is_listed(history, settings, cluster):
+    files = {
+        "argo/apps.yaml": app("platform", "platform", "name: eu"),
+        "overlays/prod/kustomization.yaml": "resources: [../../web]",
+    }
+    history.commit(build_files(OVERLAY | files, configure(f"destination: eu{settings}")))
+    assert list_pods(history) == [f"{cluster}: shop/web"]
+
+
 def test_printed_destination_decides(history):
     history.commit(build_files(PLAIN | TWO_CLUSTERS, LISTED))
     setting = find_setting(history, "destination:")

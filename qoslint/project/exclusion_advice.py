@@ -15,12 +15,13 @@ from posixpath import basename, dirname
 from qoslint.core.fields import get_str
 from qoslint.core.findings import Notice, NoticeKind, Severity
 from qoslint.core.verdicts import DeploymentStatus
+from qoslint.discovery.targets import Plan
 from qoslint.engine.runner import Violation
 from qoslint.project.error_evidence import find_subject_document
 from qoslint.project.selection.types import get_route
 from qoslint.project.state import ProjectState
 from qoslint.renderers.kustomize.references import walk_includes
-from qoslint.source.document import Document, InvalidDocument
+from qoslint.source.document import Document, InvalidDocument, Route
 from qoslint.source.exclusion import build_exclude_filter, format_exclude_pattern
 from qoslint.source.paths import find_enclosing, iter_parents
 from qoslint.source.remote import is_mounted
@@ -67,9 +68,8 @@ def suggest_error_exclusion(
 def _list_paths(errors: Sequence[Violation], state: ProjectState) -> set[str]:
     """Return the files and directories to exclude. A directory ends with a slash."""
     plan, configured = state.discovery.plan, set(_iter_configuration_files(state))
-    kustomizations = plan.layout.kustomizations
     deployed = {(item.rule.page.code, item.location) for item in errors if not _is_optional(item)}
-    roots, files = set[str](), set[str]()
+    roots, files, routes = set[str](), set[str](), set[Route]()
     for error in errors:
         document, file = find_subject_document(error, state), error.location.file
         is_deployed = (error.rule.page.code, error.location) in deployed
@@ -77,26 +77,49 @@ def _list_paths(errors: Sequence[Violation], state: ProjectState) -> set[str]:
             root, *bases = _trace_error(file, document, state)
             roots.add(root)
             files.update((root, *bases))
+            routes.add(get_route(document))
+    if _has_healthy_environment(roots, routes, plan):
+        return set()
 
+    builds = _list_builds(plan.layout.kustomization_files - files, plan)
     # What a healthy kustomization includes is still checked only through that kustomization.
-    healthy = plan.layout.kustomization_files - files
-    builds = {dirname(file) for file in healthy}
-    builds = {path for path in builds if get_str(kustomizations, path, "kind") != "Component"}
-    used = set(walk_includes(builds, kustomizations))
+    used = set(walk_includes(builds, plan.layout.kustomizations))
+    unused = {file for file in files if _get_input_path(file) not in used}
     others = {target.route.file for target in plan.targets} - files
     kept = builds.union(*map(iter_parents, (*builds, *others, *configured)))
+    return _widen_to_directories((roots | unused) - configured, kept, plan)
+
+
+def _has_healthy_environment(files: set[str], failing: set[Route], plan: Plan) -> bool:
+    """Return whether one of the files declares an environment that renders without an error."""
+    environments = {(route.file, route.variant) for route in failing}
+    routes = (item.route for item in plan.targets if item.route.variant and not item.reason)
+    return any(i.file in files and (i.file, i.variant) not in environments for i in routes)
+
+
+def _list_builds(kustomization_files: Iterable[str], plan: Plan) -> set[str]:
+    """Return the directories of the kustomizations that can be built on their own."""
+    directories, contents = map(dirname, kustomization_files), plan.layout.kustomizations
+    return {path for path in directories if get_str(contents, path, "kind") != "Component"}
+
+
+def _widen_to_directories(files: Iterable[str], kept: set[str], plan: Plan) -> set[str]:
+    """Replace the file of each chart or kustomization with its directory, unless that is `kept`."""
     paths = set()
-    for file in files - configured:
-        path = dirname(file) if _is_build_file(file) else file
-        if file in roots or path not in used:
-            if path not in kept:
-                paths.add(file if path == file else f"{path}/")
-            elif path in kustomizations:
-                paths.add(file)
-            else:
-                return set()  # A chart can only be excluded with everything in its directory.
+    for file in files:
+        path = _get_input_path(file)
+        if path not in kept:
+            paths.add(file if path == file else f"{path}/")
+        elif path in plan.layout.kustomizations:
+            paths.add(file)
+        else:
+            return set()  # A chart can only be excluded with everything in its directory.
     directories = {path.removesuffix("/") for path in paths}
     return {path for path in paths if find_enclosing(path.rstrip("/"), directories) is None}
+
+
+def _get_input_path(file: str) -> str:
+    return dirname(file) if _is_build_file(file) else file
 
 
 def _trace_error(file: str, document: Document | InvalidDocument, state: ProjectState) -> list[str]:

@@ -191,7 +191,7 @@ class Plan:
             definition = provider.definition
             if definition is None:
                 continue
-            source_ids = [key for key in users if f"{key}: ".startswith(f"{definition.id}: ")]
+            source_ids = [key for key in users if definition.has_source(key)]
             is_plain = isinstance(definition.spec, DirectorySpec) and not definition.post_renderers
             if is_plain:  # Each file is a text of its own.
                 source_ids = [key for key in map(definition.get_source_id, files) if key in users]

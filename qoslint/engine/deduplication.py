@@ -215,14 +215,16 @@ def _describe_inherited(items: Sequence[Violation]) -> str:
     blocks.pop("", None)  # No single list fits the containers of these blocks.
     lists = [f"For {join_with_and(names)}, they are now {text}." for text, names in blocks.items()]
     edit_places = {item.edit_place for item in items if item.inherited}
-    warning = f"{_PRESET_WARNING}."
+    if not edit_places:
+        return ""
     if None in edit_places:
-        warning = f"{_PRESET_WARNING}, in values that no other environment uses."
-    elif places := join_with_and(sorted(filter(None, edit_places))):
-        warning += (
-            f" Another environment or release shares the Helm values, so make the edit in {places}."
+        return " ".join([f"{_PRESET_WARNING}, in values that no other environment uses.", *lists])
+    sentences = [f"{_PRESET_WARNING}.", *lists]
+    if places := join_with_and(sorted(filter(None, edit_places))):
+        sentences.append(
+            f"Another environment or release shares the Helm values, so make the edit in {places}."
         )
-    return " ".join([warning, *lists]) if edit_places else ""
+    return " ".join(sentences)
 
 
 def _format_help(violation: Violation, *to_set: str) -> str:

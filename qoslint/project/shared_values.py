@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import cache
 
 from qoslint.cluster.assembly.names import get_shown_name
 from qoslint.core.grouping import group_by
@@ -26,11 +27,10 @@ class SharedValues:
     """The search for other readers of the files that findings point at."""
 
     def __init__(self, state: ProjectState) -> None:
-        """Index the targets."""
+        """Search the plan of `state`."""
         self._state, self._unseen = state, UnseenDeployments(state)
         self._plan, self._find_clusters = state.discovery.plan, state.selector.router.find_names
-        targets = [item.definition for item in self._plan.targets if item.definition]
-        self._by_id = {target.id: target for target in targets}
+        self._find_parent = cache(self._find_rendering_target)
 
     def add_edit_places(self, group: Sequence[Violation]) -> list[Violation]:
         """Return the violations of one finding, each with its `Violation.edit_place`."""
@@ -57,10 +57,14 @@ class SharedValues:
         for target in chain:
             sources = [values.source.id for values in target.values_documents]
             for source in (_get_declaring_source(target), *sources):
-                parent = self._by_id.get(source.partition(": ")[0])  # See `get_source_id`.
+                parent = self._find_parent(source)
                 if parent and parent not in chain:
                     chain.append(parent)
         return chain
+
+    def _find_rendering_target(self, source_id: str) -> RenderTarget | None:
+        targets = filter(None, (item.definition for item in self._plan.targets))
+        return next((target for target in targets if target.has_source(source_id)), None)
 
     def _find_edit_place(
         self, item: Violation, chain: Sequence[RenderTarget], others: Sequence[TargetStatus]

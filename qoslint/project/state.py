@@ -195,7 +195,6 @@ class ProjectState:
         yield from iter_unassigned_gaps(
             (obj for obj in unassigned if obj not in explained), plan, tree
         )
-        yield from iter_unread_entries(self.config, self.discovery, tree)
 
     @cached_property
     def gaps(self) -> tuple[Gap, ...]:
@@ -212,6 +211,7 @@ class ProjectState:
             *iter_file_gaps(selected, self.discovery, tree),
             *iter_workload_gaps(clusters),
             *self._iter_configuration_gaps(),
+            *iter_unread_entries(self.config, self.discovery, tree),
         ]
         settings = chain(
             iter_stray_setting_gaps(clusters),

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from itertools import chain
 from pathlib import Path
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from qoslint.core.span import FileLine
 from qoslint.remote.options import FetchOptions
@@ -83,14 +83,20 @@ class RemoteRelease(NamedTuple):
         return self.environment.values[0]
 
 
+class VersionLookup(Protocol):
+    """A function from a file to the Kubernetes version of its cluster."""
+
+    def __call__(self, file: str, listed: str = "") -> str:
+        """Return the version. `listed` is a directory under `paths` that the file deploys."""
+
+
 class RenderOptions(NamedTuple):
     """The options that control rendering."""
 
     renderer: RendererMode = "auto"
     helm_version: str = ""
     """The required version, such as `3.19.0`; "" accepts any supported one."""
-    kubernetes: Callable[..., str] = lambda *paths: _DEFAULT_KUBERNETES
-    """A function from a file, and any listed directory that it deploys, to their version."""
+    kubernetes: VersionLookup = lambda file, listed="": _DEFAULT_KUBERNETES
     release_namespace: str | None = None
     """The namespace of a chart for which neither a deployer nor `charts` states one, if known."""
     cluster_namespaces: Mapping[Route, str] = MappingProxyType({})

@@ -217,6 +217,10 @@ class RenderTarget(TargetDeclaration):
         """Return the `Source.id` of the rendered text with this name."""
         return f"{self.id}: {name}" if name else self.id
 
+    def has_source(self, source_id: str) -> bool:
+        """Return whether a `Source.id` is that of one of the target's rendered texts."""
+        return f"{source_id}: ".startswith(f"{self.id}: ")
+
     @property
     def output_doubts(self) -> Doubts:
         """Why the rendered objects may not be deployed as they are."""

@@ -68,7 +68,7 @@ def list_requests(repository):
 
 
 def read_destination(finding):
-    return re.search(r"so make the edit in (.*?)\. For", finding["help"])[1]
+    return re.search(r"so make the edit in (.*?)\.(?: |$)", finding["help"])[1]
 
 
 @pytest.mark.parametrize("files", [UMBRELLA, FLUX], ids=["umbrella chart", "Flux overlays"])

@@ -58,6 +58,8 @@ def find_unmet_paths(
     objects: Sequence[KubeObject], plan: Plan, router: ClusterRouter
 ) -> dict[Gap, list[KubeObject]]:
     """Return a gap for each entry of `paths` with the objects under it that its cluster lacks."""
+    if not router.declared:
+        return {}
     lacking: dict[tuple[str, str], list[KubeObject]] = {}
 
     @cache
@@ -102,8 +104,8 @@ def _build_path_gap(
         settings = join_with_or([f"`destination: {home}`" for home in choices])
         remedy = f"To say which cluster {cluster} is, add {settings} to its entry in .qoslint.yaml."
     message = (
-        f"{path} is under the `paths` of cluster {cluster}, but only deployed through {builds}, "
-        "which that cluster does not have."
+        f"Cluster {cluster} has {path} under its `paths`, but does not get it. It is deployed only "
+        f"through {builds}, which the configuration does not assign to {cluster}."
     )
     gap = Gap(GapCause.UNUSED_PATH, f"{path} in cluster {cluster}", message=message, remedy=remedy)
     return replace(gap, digest=_digest_objects(objects), arguments={"cluster": cluster})

@@ -12,7 +12,7 @@ from operator import attrgetter
 from typing import Any, TypeAlias
 
 from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
-from qoslint.cluster.manifests.kinds import CONTEXT_KINDS, KindRegistry, WorkloadKind
+from qoslint.cluster.manifests.kinds import CONTEXT_KINDS, SCOPE_KINDS, KindRegistry, WorkloadKind
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey, iter_objects
 from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
 from qoslint.core.fields import as_str, get_str
@@ -25,7 +25,7 @@ from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Plan, TargetStatus
 from qoslint.renderers.kustomize.references import walk_includes
 from qoslint.source.document import Document, DocumentKey, Route, Source, parse_valid_documents
-from qoslint.source.text_fields import find_field_values
+from qoslint.source.text_fields import find_field_values, find_kinds
 from qoslint.source.worktree import STDIN
 
 _DOCUMENT_START = re.compile(r"^---", re.MULTILINE)
@@ -156,6 +156,7 @@ class Inventory:
         self._read_text = read_text
         self._list_unbuilt_names = cache(self._search_unbuilt_names)
         self.list_included = cache(self._list_included)
+        self.find_failed_build = cache(self._find_failed_build)
         self._interner = interner = ValueInterner()
         self._plan = plan = discovery.plan
         all_items = []
@@ -249,6 +250,21 @@ class Inventory:
         """Return the context objects that targets outside `path` build from what is under it."""
         is_included = build_inclusion_filter([path], self._plan)
         return [item for item in self.items if is_included(item.object)]
+
+    def _find_failed_build(self, path: str) -> TargetStatus | None:
+        """Return a failed target outside `path` that includes context which no other one builds."""
+        entry = self.graph.drop_entry_directories([path])
+        items = chain(self.iter_under([path]), self.list_included(path))
+        built: set[str] = set()
+        for source in (item.object.document.source for item in items):
+            built.update(source.rendered.inputs if source.rendered else [source.path])
+        for target in self._plan.unrendered:
+            if entry.contains(target.route.file):
+                continue
+            for file in filter(entry.contains, set(target.inputs) - built):
+                if SCOPE_KINDS.intersection(find_kinds(self._read_text(file) or "")):
+                    return target
+        return None
 
     def is_as_written(self, obj: KubeObject) -> bool:
         """Return whether a build leaves an object as it is in its file, apart from the metadata."""

@@ -13,6 +13,7 @@ so both a.yaml and c.yaml only may apply. Conflicting workloads are all checked.
 from __future__ import annotations
 
 import posixpath
+import shlex
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from operator import attrgetter
 from types import MappingProxyType
@@ -28,6 +29,7 @@ from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.roots import ClusterEvidence
 from qoslint.discovery.inference.variants import split_variant
+from qoslint.discovery.targets import TargetStatus
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet
 from qoslint.source.worktree import STDIN
@@ -192,9 +194,11 @@ def add_included_context(
         builds = group_by(rivals, attrgetter("object.target", "route")).values()
         agreed = set.intersection(*(set(map(_identify_effect, build)) for build in builds))
         conflicting += (item for item in rivals if _identify_effect(item) not in agreed)
-    if conflicting and members.workloads:
-        gap = _report_builds(entry, conflicting, inventory)
-        members = members._replace(notices=(*members.notices, gap))
+    gaps = [_report_builds(entry, conflicting, inventory)] if conflicting else []
+    if failed := inventory.find_failed_build(entry):
+        gaps.append(_report_failed_build(entry, failed))
+    if members.workloads:
+        members = members._replace(notices=(*members.notices, *gaps))
     return add_context(members, [item for item in chosen if item not in conflicting], namespace)
 
 
@@ -220,6 +224,15 @@ def _identify_effect(item: InventoryItem) -> object:
     obj = item.object
     fields = {(key, item.interner.intern(obj.data[key])) for key in obj.data.keys() - {"metadata"}}
     return obj.name, frozenset(obj.labels.items() if item.is_namespace else fields)
+
+
+def _report_failed_build(entry: str, build: TargetStatus) -> Gap:
+    message = (
+        f"A LimitRange, quota or class from {entry} is not applied, because {build.name} includes "
+        "it and cannot be rendered."
+    )
+    remedy = f"To see what to fix, run `qoslint check {shlex.quote(build.route.file)}`."
+    return Gap(GapCause.MISSING_CONTEXT, f"{entry} in {build.name}", message=message, remedy=remedy)
 
 
 def _report_builds(entry: str, items: Sequence[InventoryItem], inventory: Inventory) -> Gap:

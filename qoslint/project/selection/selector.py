@@ -31,7 +31,7 @@ from qoslint.discovery.targets import Part, TargetStatus
 from qoslint.gitops.objects import find_deploying_kinds
 from qoslint.gitops.releases.file_names import HELMFILE
 from qoslint.project.run_spec import RunSpec
-from qoslint.project.selection.footprint import FootprintReader, collect_context_paths
+from qoslint.project.selection.footprint import FootprintReader
 from qoslint.project.selection.path_filter import PathFilter
 from qoslint.project.selection.types import Selection, get_route
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route
@@ -244,7 +244,6 @@ class Selector:
         if not routes:
             return
         clusters = {name for route in routes for name in self.router.find_names(route)}
-        context = collect_context_paths(self._run_spec.config)
         has_standalone = any(map(self.router.is_standalone, routes))
         for item in self._discovery.invalid:
             if not (item.is_broken and item.is_finding) or self.has_document(item):
@@ -253,8 +252,7 @@ class Selector:
             if self._discovery.plan.graph.is_ignored(route):
                 continue
             # Under the paths, only a failure that predates the change is unselected.
-            may_reach = context.contains_any(item.inputs) or self._may_apply_in(route, clusters)
-            may_apply = may_reach and not self._is_under_paths(item)
+            may_apply = not self._is_under_paths(item) and self._may_apply_in(route, clusters)
             is_context = may_apply and _has_mention(item, _has_context, read)
             # A target may look standalone only because its deployer is broken.
             if is_context or (has_standalone and _has_mention(item, find_deploying_kinds, read)):

@@ -433,6 +433,17 @@ def test_values_option_takes_only_the_context_from_an_overlay(history):
     assert list_outcomes(history, *WITH_VALUES) == set()
 
 
+@pytest.mark.parametrize("options", [(), ("--staged",), ("--cluster=prod",), WITH_VALUES])
+@pytest.mark.parametrize(("others", "outcome"), [({}, NO_CONTEXT), (PATCHED, ERROR)])
+def test_context_of_a_failed_build(history, others, outcome, options):
+    files = CHART | INCLUDED | others
+    files["lab/kustomization.yaml"] = "resources: [../platform]\npatches: [{path: gone.yaml}]"
+    files["lab/gone.yaml"] = "{apiVersion: v1, kind: Service, metadata: {name: gone}}"
+    history.commit(build_files(files, SHARED_CONTEXT, FITS))
+    stage(history, build_files(files, SHARED_CONTEXT))
+    assert list_outcomes(history, *options) & {NO_CONTEXT, ERROR} == {outcome}
+
+
 def test_change_is_told_about_a_limit_range_in_no_cluster(history):
     history.commit(build_files(PLAIN, configure("paths: [web]")))
     stage(history, {"platform/limits.yaml": LIMITS.replace("1Gi", "256Mi")})

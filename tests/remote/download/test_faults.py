@@ -316,3 +316,11 @@ def test_an_interrupted_fetch_leaves_no_entry(project, web):
     assert list(project.cache.glob("sources/*")) == []
     web.routes[ARCHIVE] = chart()
     assert project.fetch() == ["1.0.0"]
+
+
+@pytest.mark.slow
+def test_remotes_is_not_advised_for_a_kustomize_base(project, server):
+    project.write({"kustomization.yaml": f"resources: ['{server.url}/a/gone.git//web?ref=v1']"})
+    report = json.loads(project.run("check", "--fetch", "-ojson", "--select=QOS902").stdout)
+    [finding] = report["findings"]
+    assert finding["help"] == "Run `qoslint fetch` to try again, or copy it into the repository."

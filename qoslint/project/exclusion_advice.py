@@ -93,7 +93,7 @@ def _list_paths(errors: Sequence[Violation], state: ProjectState) -> set[str]:
 def _has_healthy_environment(files: set[str], failing: set[Route], plan: Plan) -> bool:
     """Return whether one of the files declares an environment that renders without an error."""
     environments = {(route.file, route.variant) for route in failing}
-    routes = (item.route for item in plan.targets if item.route.variant and not item.reason)
+    routes = (item.route for item in plan.targets if not item.reason)
     return any(i.file in files and (i.file, i.variant) not in environments for i in routes)
 
 

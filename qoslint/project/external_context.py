@@ -157,7 +157,8 @@ def replace_with_trusted_context(
     any_context = PathSet.from_paths(paths)
     options = config.rendering._replace(mounts=fetcher.mounts, wanted=any_context, listed_bases=())
     # A kustomization anywhere in the project may include the context.
-    project = [path for path in [config.directory] if path and os.path.lexists(origin / path)]
+    directory = options.project_directory if config.is_release else config.directory
+    project = [directory] if directory and os.path.lexists(origin / directory) else []
     while True:
         scanner = Scanner(tree, [*paths, *project], kind_filter, options, shared)
         builds = [

@@ -135,14 +135,17 @@ class RevisionLoader:
         self.discovery = self._external.add_to(found).add_notices(self.fetcher.notices)
 
     def use_trusted_context(self) -> Discovery:
-        """Return what is loaded, with the `context` files from the revision of --config-from."""
+        """Return what is loaded, with the `context` files from the revision of --config-from.
+
+        With -f or --set, a build that is loaded only for `context` contributes nothing else.
+        """
         config = self.run_spec.config._replace(rendering=self._options)
         return replace_with_trusted_context(
             self._restrict_context_builds(), self.tree, config, self._kind_filter, self.shared
         )
 
     def _restrict_context_builds(self) -> Discovery:
-        """Keep only the context from the builds that include it. The rest is some cluster's."""
+        """Drop everything but the `context` objects from the builds that were loaded for them."""
         if not self._context_builds:
             return self.discovery
         config, documents = self.run_spec.config, []

@@ -30,7 +30,7 @@ class SharedValues:
         """Search the plan of `state`."""
         self._state, self._unseen = state, UnseenDeployments(state)
         self._plan, self._find_clusters = state.discovery.plan, state.selector.router.find_names
-        self._find_parent = cache(self._find_rendering_target)
+        self._find_parent = cache(self._search_parent)
 
     def add_edit_places(self, group: Sequence[Violation]) -> list[Violation]:
         """Return the violations of one finding, each with its `Violation.edit_place`."""
@@ -62,7 +62,7 @@ class SharedValues:
                     chain.append(parent)
         return chain
 
-    def _find_rendering_target(self, source_id: str) -> RenderTarget | None:
+    def _search_parent(self, source_id: str) -> RenderTarget | None:
         targets = filter(None, (item.definition for item in self._plan.targets))
         return next((target for target in targets if target.has_source(source_id)), None)
 

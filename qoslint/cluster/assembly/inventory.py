@@ -258,11 +258,13 @@ class Inventory:
         built: set[str] = set()
         for source in (item.object.document.source for item in items):
             built.update(source.rendered.inputs if source.rendered else [source.path])
+        included = set(walk_includes(entry.paths, self.layout.kustomizations))
         for target in self._plan.unrendered:
-            if entry.contains(target.route.file):
+            if entry.contains(target.route.file) or not entry.contains_any(target.inputs):
                 continue
-            for file in filter(entry.contains, set(target.inputs) - built):
-                if SCOPE_KINDS.intersection(find_kinds(self._read_text(file) or "")):
+            for file in set(target.inputs) - built:
+                is_context = file in included or entry.contains(file)
+                if is_context and SCOPE_KINDS.intersection(find_kinds(self._read_text(file) or "")):
                     return target
         return None
 

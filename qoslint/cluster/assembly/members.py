@@ -245,8 +245,8 @@ def _report_builds(entry: str, items: Sequence[InventoryItem], inventory: Invent
     )
     if len(builds) == 1:
         message = (
-            f"{obj.kind} {obj.name} from {entry} is not applied, because {builds[0]} changes it "
-            "for another cluster."
+            f"{obj.kind} {obj.name} from {entry} is not applied, because qoslint cannot tell "
+            f"whether this cluster gets it as {builds[0]} renders it."
         )
     remedy = (
         f"Replace {entry} under `context` or --context with the overlay that the cluster runs. "

@@ -41,7 +41,6 @@ ANY_KEY = "*"
 
 SCOPE_KINDS = frozenset({"LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass"})
 """The kinds that affect the admission of other objects' pods."""
-CONTEXT_KINDS = SCOPE_KINDS | {"Namespace"}
 
 _LOOKUP_PATTERNS = (
     r"config\('([^':]+)",

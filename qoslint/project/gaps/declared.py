@@ -119,5 +119,5 @@ def iter_unread_entries(config: Config, discovery: Discovery, tree: WorkTree) ->
     )
     for file in filter(causes.__contains__, discovery.skipped.get(SkipReason.NOT_YAML, ())):
         message = f"{file} is not read, because its name does not end in .yaml, .yml or .json."
-        remedy = "Rename the file."
+        remedy = "Rename the file, and update the setting or option that names it."
         yield Gap(causes[file], file, message=message, remedy=remedy, digest=tree.identify(file))

@@ -130,11 +130,11 @@ def report_shared_charts(
     installations: Installations, selected: Sequence[EvaluatedCluster]
 ) -> Iterator[Notice]:
     """Yield a notice for each chart whose one render cannot have the namespace of each cluster."""
-    stated = {spec.name for spec in installations.config.clusters if spec.namespace != _DEFAULT}
-    if not stated:
+    names = {spec.name for spec in installations.config.clusters if spec.namespace != _DEFAULT}
+    if not names:
         return
     unplaced = (
-        item for item, _ in _iter_unplaced(installations, selected) if item.cluster in stated
+        item for item, _ in _iter_unplaced(installations, selected) if item.cluster in names
     )
     for chart in sorted({item.chart.directory for item in unplaced if item.chart}):
         message = (

@@ -163,7 +163,7 @@ class FootprintReader:
     def is_context(self, document: Document) -> bool:
         """Return whether a document can change the admission of other objects' pods."""
         summary = _summarize(document, self._kind_filter)
-        is_scope = summary.has_any_kind(CONTEXT_KINDS)
+        is_scope = summary.has_any_kind((*SCOPE_KINDS, "Namespace"))
         has_operator_settings = bool(summary.keywords & self.operator_keywords)
         return is_scope or has_operator_settings or self._is_wide(summary, self._wide_kinds)
 

@@ -72,6 +72,12 @@ WITH_VALUES = ("web", "--set=a=b")
 RELEASE_IN = "charts: [{path: web, environments: {%s: {}}}]"
 TWO_BUILDS = resize_limit("small", "1Gi") | resize_limit("large", "4Gi")
 PATCHED = resize_limit("small", "1Gi") | {"platform/limits.yaml": LIMITS.replace("1Gi", "8Gi")}
+INDIRECT = {
+    "platform/kustomization.yaml": "resources: [../common]",
+    "platform/limits.yaml": "",
+    "common/kustomization.yaml": "resources: [limits.yaml]",
+    "common/limits.yaml": LIMITS,
+}
 ENVIRONMENTS = {
     "limits/production/limits.yaml": LIMITS,
     "limits/staging/limits.yaml": LIMITS.replace("1Gi", "4Gi"),
@@ -215,6 +221,9 @@ ROWS = {
     ),
     "context with --set": Row(CHART, SHARED_CONTEXT, ERROR, WITH_VALUES),
     "patched context with --set": Row(CHART | PATCHED, SHARED_CONTEXT, ERROR, WITH_VALUES),
+    "patched context with --set from the base revision": Row(
+        CHART | PATCHED, SHARED_CONTEXT, ERROR, (*WITH_VALUES, "--config-from=HEAD")
+    ),
     "conflicting context with --set": Row(
         CHART | TWO_BUILDS, SHARED_CONTEXT, NO_CONTEXT, WITH_VALUES
     ),
@@ -434,7 +443,9 @@ def test_values_option_takes_only_the_context_from_an_overlay(history):
 
 
 @pytest.mark.parametrize("options", [(), ("--staged",), ("--cluster=prod",), WITH_VALUES])
-@pytest.mark.parametrize(("others", "outcome"), [({}, NO_CONTEXT), (PATCHED, ERROR)])
+@pytest.mark.parametrize(
+    ("others", "outcome"), [({}, NO_CONTEXT), (INDIRECT, NO_CONTEXT), (PATCHED, ERROR)]
+)
 def test_context_of_a_failed_build(history, others, outcome, options):
     files = CHART | INCLUDED | others
     files["lab/kustomization.yaml"] = "resources: [../platform]\npatches: [{path: gone.yaml}]"

@@ -140,13 +140,16 @@ def test_no_note_if_exclusion_is_no_remedy(repository, files):
     assert check(repository.write({".qoslint.yaml": REMOTES} | files)) == ([], True)
 
 
-@pytest.mark.parametrize(("limit", "patterns"), [("2Gi", []), ("1Gi", ["/db/"])])
-def test_chart_is_excluded_only_if_each_environment_has_an_error(repository, limit, patterns):
+@pytest.mark.parametrize(
+    ("name", "limit", "patterns"),
+    [("prod", "2Gi", []), ("prod", "1Gi", ["/db/"]), ("staging", "1Gi", [])],
+)
+def test_chart_is_excluded_only_if_each_environment_has_an_error(repository, name, limit, patterns):
     files = {
         "db/Chart.yaml": "apiVersion: v2\nname: db\nversion: 1.0.0",
         "db/templates/db.yaml": deployment("db", "{{ toJson .Values.resources }}"),
         "db/values.yaml": "resources: {requests: {memory: 2Gi}}",
         "db/values-dev.yaml": "resources: {limits: {memory: 1Gi}}",
-        "db/values-prod.yaml": f"resources: {{limits: {{memory: {limit}}}}}",
+        f"db/values-{name}.yaml": f"resources: {{limits: {{memory: {limit}}}}}",
     }
     assert check(exclude(repository.write(files), [])) == (patterns, True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable
+from posixpath import dirname
 
 from qoslint.cluster.assembly.inventory import build_inclusion_filter
 from qoslint.cluster.assembly.spec import build_kind_filter
@@ -18,6 +19,7 @@ from qoslint.project.external_context import read_external_context, replace_with
 from qoslint.project.fetching import Fetcher, FetchMode
 from qoslint.project.installations.cluster_inputs import add_cluster_inputs
 from qoslint.project.run_spec import RunSpec
+from qoslint.renderers.kustomize.references import walk_includes
 from qoslint.renderers.options import RenderOptions
 from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.paths import PathSet, is_under_any
@@ -81,13 +83,17 @@ class RevisionLoader:
         return Scanner(self.tree, paths, self._kind_filter, options, self.shared, frozenset(named))
 
     def _find_context_builds(self, options: RenderOptions) -> set[str]:
-        """Return the overlays and entry points elsewhere in the project that include `context`."""
+        """Return the kustomizations and entry points elsewhere that `context` is built with."""
         config = self.run_spec.config
         context = PathSet.from_paths(config.local_context)
         given = [*self.run_spec.selection.paths, *config.context_paths, *config.local_context]
         scanner = self._create_scanner([options.project_directory, *config.local_context], options)
-        parts = scanner.discover().plan.parts
-        files = {part.route.file for part in parts if part.may_build(CONTEXT_KINDS, context)}
+        plan = scanner.discover().plan
+        files = {part.route.file for part in plan.parts if part.may_build(CONTEXT_KINDS, context)}
+        files.update(i.route.file for i in plan.unrendered if context.contains_any(i.inputs))
+        # The layout needs the bases of the context, to tell which objects come from them.
+        bases = set(walk_includes(context.paths, plan.layout.kustomizations))
+        files.update(file for file in plan.layout.kustomization_files if dirname(file) in bases)
         return {file for file in files if not is_under_any(given, file)}
 
     def keep_assumed_remotes(self, base: Discovery) -> None:

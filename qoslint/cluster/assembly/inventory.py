@@ -24,6 +24,7 @@ from qoslint.discovery.patches import PatchedObject
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Plan, TargetStatus
 from qoslint.renderers.kustomize.references import walk_includes
+from qoslint.renderers.records import ChartSpec
 from qoslint.source.document import Document, DocumentKey, Route, Source, parse_valid_documents
 from qoslint.source.text_fields import find_field_values, find_kinds
 from qoslint.source.worktree import STDIN
@@ -132,6 +133,9 @@ def build_inclusion_filter(paths: Iterable[str], plan: Plan) -> Callable[[KubeOb
     def is_included(obj: KubeObject) -> bool:
         if obj.kind not in CONTEXT_KINDS or entries.contains(obj.file):
             return False
+        target = plan.definitions.get((obj.target.name, obj.route))
+        if target and isinstance(target.spec, ChartSpec) and entries.contains(target.directory):
+            return True  # Helm names a template after its chart, and not by its path.
         is_from_base = obj.origin_file in included and obj.is_under(entries)
         return is_from_base or entries.contains(obj.origin_file)
 

@@ -28,7 +28,7 @@ from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.roots import ClusterEvidence
-from qoslint.discovery.inference.variants import split_variant
+from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, split_variant
 from qoslint.discovery.targets import TargetStatus
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet
@@ -175,8 +175,14 @@ def add_included_context(
 
     A build that is `named` as context too, or is among the members, takes precedence. If the builds
     disagree about an object, none of them applies, and the members get a gap. Neither does a
-    version that is patched for another cluster, whose routes `is_configured` accepts.
+    version that is patched for another environment, or for a cluster that `is_configured` accepts.
     """
+
+    def is_usable(item: InventoryItem) -> bool:
+        variant = inventory.graph.variants.find(Route(f"{inventory.find_build(item.object)}/"))
+        is_foreign = is_configured(item.route) or _is_other_stage(variant, members.name)
+        return not is_foreign or inventory.is_as_written(item.object)
+
     items, conflicting = _choose_environment(inventory.list_included(entry), members, inventory)
     chosen = []
     for copies in group_by(items, lambda item: item.object.origin_file).values():
@@ -184,9 +190,7 @@ def add_included_context(
             continue
         listed = [item for item in copies if inventory.find_build(item.object) in named.paths]
         own = listed or [item for item in copies if members.contains(item.route)]
-        usable = own or [
-            i for i in copies if not is_configured(i.route) or inventory.is_as_written(i.object)
-        ]
+        usable = own or list(filter(is_usable, copies))
         chosen += usable
         names = {item.object.name for item in usable}
         conflicting += (item for item in copies if not own and item.object.name not in names)
@@ -200,6 +204,13 @@ def add_included_context(
     if members.workloads:
         members = members._replace(notices=(*members.notices, *gaps))
     return add_context(members, [item for item in chosen if item not in conflicting], namespace)
+
+
+def _is_other_stage(variant: str, name: str) -> bool:
+    """Return whether both names have an environment word, such as prod, and share none."""
+    theirs = set(filter(ENVIRONMENT_WORD.fullmatch, split_variant(variant)))
+    ours = set(filter(ENVIRONMENT_WORD.fullmatch, split_variant(name)))
+    return bool(theirs and ours) and theirs.isdisjoint(ours)
 
 
 def _choose_environment(

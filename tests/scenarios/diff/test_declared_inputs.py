@@ -78,6 +78,12 @@ INDIRECT = {
     "common/kustomization.yaml": "resources: [limits.yaml]",
     "common/limits.yaml": LIMITS,
 }
+CONTEXT_CHART = {
+    "argo/apps.yaml": app("platform", "platform"),
+    "platform/Chart.yaml": "{apiVersion: v2, name: policies, version: 1.0.0}",
+    "platform/limits.yaml": "",
+    "platform/templates/limits.yaml": LIMITS,
+}
 ENVIRONMENTS = {
     "limits/production/limits.yaml": LIMITS,
     "limits/staging/limits.yaml": LIMITS.replace("1Gi", "4Gi"),
@@ -223,6 +229,19 @@ ROWS = {
     "patched context with --set": Row(CHART | PATCHED, SHARED_CONTEXT, ERROR, WITH_VALUES),
     "patched context with --set from the base revision": Row(
         CHART | PATCHED, SHARED_CONTEXT, ERROR, (*WITH_VALUES, "--config-from=HEAD")
+    ),
+    "base of the context with --set": Row(
+        CHART | resize_limit("small", "1Gi") | INDIRECT, SHARED_CONTEXT, ERROR, WITH_VALUES
+    ),
+    "context patched for its environment": Row(
+        PLAIN | resize_limit("production", "1536Mi"), BASE_AS_CONTEXT, ERROR
+    ),
+    "context patched for another environment": Row(
+        PLAIN | resize_limit("staging", "1536Mi"), BASE_AS_CONTEXT, NO_CONTEXT
+    ),
+    "deployed chart as context": Row(PLAIN | CONTEXT_CHART, SHARED_CONTEXT, ERROR),
+    "deployed chart as context with --set": Row(
+        CHART | CONTEXT_CHART, SHARED_CONTEXT, ERROR, WITH_VALUES
     ),
     "conflicting context with --set": Row(
         CHART | TWO_BUILDS, SHARED_CONTEXT, NO_CONTEXT, WITH_VALUES
@@ -453,6 +472,12 @@ def test_context_of_a_failed_build(history, others, outcome, options):
     history.commit(build_files(files, SHARED_CONTEXT, FITS))
     stage(history, build_files(files, SHARED_CONTEXT))
     assert list_outcomes(history, *options) & {NO_CONTEXT, ERROR} == {outcome}
+
+
+def test_values_option_does_not_use_the_base_of_an_invalid_overlay(history):
+    files = CHART | INCLUDED | {"lab/kustomization.yaml": "resources: [../platform]\nbogus: 1"}
+    history.commit(build_files(files, SHARED_CONTEXT))
+    assert list_outcomes(history, *WITH_VALUES) & {NO_CONTEXT, ERROR} == {NO_CONTEXT}
 
 
 def test_change_is_told_about_a_limit_range_in_no_cluster(history):

@@ -50,7 +50,9 @@ def suggest_error_exclusion(
     if not errors or state.config.directory is None:  # Only a project has a configuration.
         return
     is_excluded = build_exclude_filter(state.config.rendering.exclude, ())
-    found = filterfalse(is_excluded, _list_paths(errors, state))
+    found = tuple(filterfalse(is_excluded, _list_paths(errors, state)))
+    if any(entry.startswith(found) for entry in state.config.local_context):
+        return  # What builds the context is read even if it is excluded.
     variants = state.discovery.plan.graph.variants
     paths = {variants.to_project_path(path) for path in found if variants.is_inside_project(path)}
     if not paths or paths & {"", "/"}:  # Excluding the project leaves nothing.

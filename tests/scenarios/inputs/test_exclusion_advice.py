@@ -133,8 +133,14 @@ def test_only_the_way_to_the_error_is_excluded(repository, files, patterns):
             ".qoslint.yaml": NODES,
             "nodes/a.yaml": "kubelet-arg: ['eviction-hard=nodefs.available<5%']",
         },
+        base("db", BAD)
+        | overlay("db", "app.yaml", "shop.yaml")
+        | {
+            ".qoslint.yaml": "context: [db/shop.yaml]",
+            "db/shop.yaml": "apiVersion: v1\nkind: Namespace\nmetadata: {name: shop}",
+        },
     ],
-    ids=["also deployed", "kubelet file", "profile in a chart", "k3s file"],
+    ids=["also deployed", "kubelet file", "profile in a chart", "k3s file", "context"],
 )
 def test_no_note_if_exclusion_is_no_remedy(repository, files):
     assert check(repository.write({".qoslint.yaml": REMOTES} | files)) == ([], True)

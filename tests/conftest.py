@@ -90,11 +90,15 @@ def isolate_git(tmp_path_factory):
 
 
 @pytest.fixture(scope="module", autouse=True)
-def close_directories():
-    """Each run keeps a directory open until it is collected, and `select` fails above 1,024."""
+def collect_young_garbage():
     yield
     # A full collection after every module would take a third of the time of the tests.
     gc.collect(generation=1)
+
+
+@pytest.fixture(autouse=True)
+def close_directories():
+    """Each run keeps a directory open until it is collected, and macOS allows only 256 files."""
     open_files = list(Path("/dev/fd").iterdir())
     if len(open_files) > _MAX_OPEN_FILES:
         gc.collect()

@@ -1,9 +1,7 @@
 """What the configuration declares is checked, or the report says that it is not."""
 
-import gc
 import json
 import re
-from pathlib import Path
 from typing import NamedTuple
 
 import pytest
@@ -268,13 +266,6 @@ for name, layout in LAYOUTS.items():
 @pytest.fixture(autouse=True)
 def add_origin(history):
     history.git("remote", "add", "origin", URL)
-
-
-@pytest.fixture(autouse=True)
-def close_finished_runs():
-    """Each run keeps a directory open until it is collected, and macOS allows only 256."""
-    if len(list(Path("/dev/fd").iterdir())) > 128:
-        gc.collect()
 
 
 def build_files(files, config, memory=TOO_LARGE):

@@ -90,17 +90,20 @@ def isolate_git(tmp_path_factory):
 
 
 @pytest.fixture(scope="module", autouse=True)
-def collect_young_garbage():
+def close_directories():
+    """Each run keeps a directory open until it is collected, and `select` fails above 1,024."""
     yield
     # A full collection after every module would take a third of the time of the tests.
     gc.collect(generation=1)
-
-
-@pytest.fixture(autouse=True)
-def close_directories():
-    """Each run keeps a directory open until it is collected, and macOS allows only 256 files."""
     open_files = list(Path("/dev/fd").iterdir())
     if len(open_files) > _MAX_OPEN_FILES:
+        gc.collect()
+
+
+@pytest.fixture(autouse=sys.platform == "darwin")
+def close_finished_runs():
+    """Collect before each test on macOS, where one module can exceed the limit of 256 files."""
+    if len(list(Path("/dev/fd").iterdir())) > _MAX_OPEN_FILES:
         gc.collect()
 
 

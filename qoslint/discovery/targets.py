@@ -133,10 +133,13 @@ class Part(NamedTuple):
         """Return whether the output may depend on the CRDs of one of the API groups."""
         return self.tested_groups is None or not self.tested_groups.isdisjoint(groups)
 
-    def may_build(self, kinds: Iterable[str], paths: PathSet) -> bool:
-        """Return whether a target may render objects of the kinds from files under the paths."""
-        inputs = self.target.inputs if self.target else ()
-        return paths.contains_any(inputs) and self.summary.has_any_kind(kinds)
+    def is_built_from(self, paths: PathSet) -> bool:
+        """Return whether its target reads a file under the paths, or is declared in one."""
+        if self.target is None:
+            return False
+        definition = self.target.definition
+        is_declared = definition is not None and paths.contains(definition.declared_at.file)
+        return is_declared or paths.contains_any(self.target.inputs)
 
     @property
     def file(self) -> str:

@@ -14,6 +14,7 @@ from typing import TypeVar
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.inventory import build_inclusion_filter
+from qoslint.cluster.assembly.spec import list_mutator_kinds
 from qoslint.cluster.manifests.kinds import CONTEXT_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.config.loader import Config
@@ -26,7 +27,7 @@ from qoslint.discovery.result import Discovery
 from qoslint.project.fetching import Fetcher
 from qoslint.remote.context import ExternalContext, RemoteContext
 from qoslint.renderers.options import RenderOptions
-from qoslint.renderers.parsing import KindFilter
+from qoslint.renderers.parsing import KindFilter, get_kind
 from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.document import Document, DocumentKey, InvalidDocument, RenderInfo
 from qoslint.source.locations import FileSourceMap
@@ -162,9 +163,7 @@ def replace_with_trusted_context(
     while True:
         scanner = Scanner(tree, [*paths, *project], kind_filter, options, shared)
         builds = [
-            part.key
-            for part in scanner.discover().plan.skipped
-            if part.may_build(CONTEXT_KINDS, any_context)
+            part.key for part in scanner.discover().plan.skipped if part.is_built_from(any_context)
         ]
         if not fetcher.fetch_missing(scanner.load(builds)):
             break
@@ -207,9 +206,12 @@ def _iter_included(discovery: Discovery, config: Config, context: PathSet) -> It
     """Yield the context objects that are built from the paths, but not for a checked cluster."""
     router = ClusterRouter(config.clusters, discovery.plan.graph, discovery.plan.detected_variants)
     is_included = build_inclusion_filter(context.paths, discovery.plan)
+    policy_kinds = CONTEXT_KINDS | list_mutator_kinds(config.clusters)
     for document in discovery.documents:
         route = document.source.route
-        is_checked = router.list_specs(route) and not router.is_standalone(route)
+        is_checked = bool(router.list_specs(route))
+        if router.is_standalone(route) and get_kind(document.data) in policy_kinds:
+            is_checked = False
         if not is_checked and any(map(is_included, iter_objects(document))):
             yield document
 

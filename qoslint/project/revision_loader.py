@@ -8,7 +8,6 @@ from posixpath import dirname
 
 from qoslint.cluster.assembly.inventory import build_inclusion_filter
 from qoslint.cluster.assembly.spec import build_kind_filter
-from qoslint.cluster.manifests.kinds import CONTEXT_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.core.errors import UsageError
 from qoslint.core.findings import select_notices
@@ -22,6 +21,7 @@ from qoslint.project.run_spec import RunSpec
 from qoslint.renderers.kustomize.references import walk_includes
 from qoslint.renderers.options import RenderOptions
 from qoslint.rendering.shared_renders import SharedRenders
+from qoslint.source.document import is_declared_under
 from qoslint.source.paths import PathSet, is_under_any
 from qoslint.source.worktree import WorkTree
 
@@ -89,7 +89,7 @@ class RevisionLoader:
         given = [*self.run_spec.selection.paths, *config.context_paths, *config.local_context]
         scanner = self._create_scanner([options.project_directory, *config.local_context], options)
         plan = scanner.discover().plan
-        files = {part.route.file for part in plan.parts if part.may_build(CONTEXT_KINDS, context)}
+        files = {part.route.file for part in plan.parts if part.is_built_from(context)}
         files.update(i.route.file for i in plan.unrendered if context.contains_any(i.inputs))
         # The layout needs the bases of the context, to tell which objects come from them.
         bases = set(walk_includes(context.paths, plan.layout.kustomizations))
@@ -155,11 +155,12 @@ class RevisionLoader:
         if not self._context_builds:
             return self.discovery
         config, documents = self.run_spec.config, []
-        paths = [*config.local_context, *config.context_paths]
-        is_included = build_inclusion_filter(paths, self.discovery.plan)
+        context = PathSet.from_paths([*config.local_context, *config.context_paths])
+        is_included = build_inclusion_filter(context.paths, self.discovery.plan)
         for document in self.discovery.documents:
             is_given = document.source.path not in self._context_builds
-            if is_given or any(map(is_included, iter_objects(document))):
+            is_deployed = is_declared_under(document.source, context)
+            if is_given or is_deployed or any(map(is_included, iter_objects(document))):
                 documents.append(document)
         return self.discovery._replace(documents=tuple(documents))
 

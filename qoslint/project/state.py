@@ -15,7 +15,9 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import compute_coverage, find_unassigned_objects
 from qoslint.cluster.assembly.cluster import report_missing_namespaces
 from qoslint.cluster.assembly.inventory import Inventory
+from qoslint.cluster.assembly.members import is_other_environment
 from qoslint.cluster.assembly.scopes import is_scope_object
+from qoslint.cluster.assembly.spec import list_context_kinds
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
 from qoslint.core.errors import require_known
@@ -55,10 +57,11 @@ from qoslint.project.selection.selector import Selector
 from qoslint.project.selection.types import Selection, get_route, name_target
 from qoslint.renderers.parsing import UnreadReason
 from qoslint.source.attributes import uses_git_crypt
-from qoslint.source.document import Document, InvalidDocument
+from qoslint.source.document import Document, InvalidDocument, is_declared_under
 from qoslint.source.encoding import read_text
 from qoslint.source.locations import DocumentIndex
 from qoslint.source.paths import PathSet
+from qoslint.source.text_fields import find_kinds
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -349,8 +352,29 @@ def _report_missing_context(state: ProjectState) -> Iterator[Remark]:
             kind=NoticeKind.ASSUMPTION,
         )
     broken = {}
-    for source in (document.source for document in state.broken_context):
+    for document in (*state.broken_context, *_iter_failed_context(state)):
+        source = document.source
         broken[source.rendered.target if source.rendered else source.path] = source.path
     for name, file in broken.items():
         message = f"A LimitRange, quota or class may be missing, because {name} cannot be read."
         yield Gap(GapCause.BROKEN_CONTEXT, name, message=message, arguments={"paths": file})
+
+
+def _iter_failed_context(state: ProjectState) -> Iterator[InvalidDocument]:
+    """Yield the unselected files and targets under the selected pods' `context` that failed."""
+    kinds = list_context_kinds(state.config.plugins.kinds, state.config.clusters)
+    selector = state.selector
+    for cluster in (item.cluster for item in state.clusters if item.workloads):
+        context = PathSet.from_paths(cluster.context_paths.paths - {"."})
+        if not context.paths:
+            continue
+        spec = selector.router.find_spec(cluster.name)
+        for failure in state.discovery.invalid:
+            route = get_route(failure)
+            if not (context.contains(route.file) or is_declared_under(failure.source, context)):
+                continue
+            is_selected = selector.has_document(failure) and selector.has_route(route)
+            if is_selected or (spec and is_other_environment(spec, route.file, route.variant)):
+                continue
+            if failure.route or kinds.intersection(find_kinds(failure.source.text)):
+                yield failure

@@ -199,6 +199,14 @@ def is_source_under(source: Source, paths: PathSet) -> bool:
     return rendered is not None and paths.contains_any(rendered.inputs)
 
 
+def is_declared_under(source: Source, paths: PathSet) -> bool:
+    """Return whether the source is rendered for a GitOps object that is written under `paths`."""
+    rendered = source.rendered
+    if not (rendered and rendered.declared_by and rendered.declared_at):
+        return False
+    return paths.contains(rendered.declared_at.file)
+
+
 class ParseWarning(NamedTuple):
     """A `LoadWarning` with its span in the source."""
 

@@ -17,12 +17,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 
+from qoslint.cluster.assembly.included_context import add_included_context
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
 from qoslint.cluster.assembly.members import (
     ClusterMembers,
     Placement,
     add_context,
-    add_included_context,
     collect_members,
     list_configured_context,
 )
@@ -279,11 +279,7 @@ def assign_members(
         context = (*list_configured_context(spec, inventory), *extra)
         members = add_context(members, context, spec.namespace)
         named = PathSet.from_paths({*spec.context, *context_paths} - {"."})
-        for entry in sorted(named.paths):
-            members = add_included_context(
-                members, entry, named, inventory, spec.namespace, router.is_configured
-            )
-        yield spec, members
+        yield spec, add_included_context(members, spec, named, inventory, router.is_configured)
 
     names = [members.name for _, members in groups]
     for name, spec in router.declared.items():

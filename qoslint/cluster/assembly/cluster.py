@@ -457,7 +457,9 @@ class _ObjectFinder:
         return {(obj.target, obj.kind, obj.name) for obj in objects}
 
     def is_shared(self, obj: KubeObject) -> bool:
-        return self.members.is_shared(obj) or obj.is_under(self.context_paths)
+        if self.members.is_shared(obj):
+            return True
+        return obj.is_under(self.context_paths) and obj not in self.members.withheld
 
     def is_present(self, obj: KubeObject) -> bool:
         return self.members.contains(obj.route) or self.is_shared(obj)

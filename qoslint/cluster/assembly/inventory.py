@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import bisect
 import re
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from itertools import chain, groupby
@@ -12,7 +12,7 @@ from operator import attrgetter
 from typing import Any, TypeAlias
 
 from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
-from qoslint.cluster.manifests.kinds import CONTEXT_KINDS, SCOPE_KINDS, KindRegistry, WorkloadKind
+from qoslint.cluster.manifests.kinds import KindRegistry, WorkloadKind
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey, iter_objects
 from qoslint.cluster.manifests.workloads import KUSTOMIZED, PATCHED, Workload, extract_workloads
 from qoslint.core.fields import as_str, get_str
@@ -25,7 +25,14 @@ from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Plan, TargetStatus
 from qoslint.renderers.kustomize.references import walk_includes
 from qoslint.renderers.records import ChartSpec
-from qoslint.source.document import Document, DocumentKey, Route, Source, parse_valid_documents
+from qoslint.source.document import (
+    Document,
+    DocumentKey,
+    Route,
+    Source,
+    is_declared_under,
+    parse_valid_documents,
+)
 from qoslint.source.text_fields import find_field_values, find_kinds
 from qoslint.source.worktree import STDIN
 
@@ -122,16 +129,18 @@ class InventoryItem:
         return self.interner.intern(self.object.data)
 
 
-def build_inclusion_filter(paths: Iterable[str], plan: Plan) -> Callable[[KubeObject], bool]:
-    """Return a test for the context objects that a target outside `paths` builds from them.
+def build_inclusion_filter(paths: Collection[str], plan: Plan) -> Callable[[KubeObject], bool]:
+    """Return a test for the objects that a target outside `paths` builds from them.
 
     Such an object is written under the paths, or in a file that a kustomization there includes.
     """
+    if not paths:
+        return lambda _: False
     entries = plan.graph.drop_entry_directories(paths)
     included = set(walk_includes(entries.paths, plan.layout.kustomizations))
 
     def is_included(obj: KubeObject) -> bool:
-        if obj.kind not in CONTEXT_KINDS or entries.contains(obj.file):
+        if entries.contains(obj.file):
             return False
         target = plan.definitions.get((obj.target.name, obj.route))
         if target and isinstance(target.spec, ChartSpec) and entries.contains(target.directory):
@@ -156,10 +165,11 @@ class Inventory:
     ) -> None:
         """Index the discovered objects in file and document order."""
         ordered = sorted(discovery.documents, key=_document_sort_key)
-        self._kinds = kinds
+        self.kinds = kinds
         self._read_text = read_text
         self._list_unbuilt_names = cache(self._search_unbuilt_names)
         self.list_included = cache(self._list_included)
+        self.list_deployed = cache(self._list_deployed)
         self.find_failed_build = cache(self._find_failed_build)
         self._interner = interner = ValueInterner()
         self._plan = plan = discovery.plan
@@ -170,6 +180,7 @@ class Inventory:
                 kind = kinds.find(obj.group, obj.kind)
                 is_renamed = not obj.is_rendered and obj.file in plan.layout.references.renamed
                 all_items.append(InventoryItem(obj, workloads, interner, kind, renamed=is_renamed))
+        self._all_items = all_items
         self.items = tuple(item for item in all_items if item.is_relevant)
         self.non_workloads = tuple(item.object for item in all_items if not item.workloads)
         objects = chain((item.object for item in all_items), *map(iter_objects, discovery.releases))
@@ -234,14 +245,14 @@ class Inventory:
     def iter_opaque_config_maps(self) -> Iterator[KubeObject]:
         """Yield the ConfigMaps that no operator model reads, except examples."""
         for obj in self.by_kind.get(("", "ConfigMap"), ()):
-            is_modeled = any(keyword in obj.name for keyword in self._kinds.lookup_keywords)
+            is_modeled = any(keyword in obj.name for keyword in self.kinds.lookup_keywords)
             if not (is_modeled or obj.is_example):
                 yield obj
 
     def build_item(self, obj: KubeObject) -> InventoryItem:
         """Return an item for an object from outside the repository, without indexing it."""
-        workloads = tuple(extract_workloads(obj, self._kinds))
-        return InventoryItem(obj, workloads, self._interner, self._kinds.find(obj.group, obj.kind))
+        workloads = tuple(extract_workloads(obj, self.kinds))
+        return InventoryItem(obj, workloads, self._interner, self.kinds.find(obj.group, obj.kind))
 
     def iter_under(self, paths: Iterable[str]) -> Iterator[InventoryItem]:
         """Yield each item under `paths` once, in order. "." matches every file."""
@@ -251,14 +262,27 @@ class Inventory:
             next_index = max(next_index, end)
 
     def _list_included(self, path: str) -> list[InventoryItem]:
-        """Return the context objects that targets outside `path` build from what is under it."""
+        """Return the objects that targets outside `path` build from what is under it."""
         is_included = build_inclusion_filter([path], self._plan)
-        return [item for item in self.items if is_included(item.object)]
+        return [item for item in self._all_items if is_included(item.object)]
 
-    def _find_failed_build(self, path: str) -> TargetStatus | None:
-        """Return a failed target outside `path` that includes context which no other one builds."""
+    def _list_deployed(self, path: str) -> list[InventoryItem]:
+        """Return what the GitOps objects under `path` deploy from other directories."""
         entry = self.graph.drop_entry_directories([path])
-        items = chain(self.iter_under([path]), self.list_included(path))
+        included = set(self.list_included(path))
+        others = (item for item in self._all_items if item not in included)
+        return [item for item in others if is_declared_under(item.object.document.source, entry)]
+
+    def _find_failed_build(
+        self, path: str, kinds: frozenset[str]
+    ) -> tuple[str, TargetStatus] | None:
+        """Return a file of context with one of the kinds, if only a failed target includes it.
+
+        That target is outside `path`, and is returned too.
+        """
+        entry = self.graph.drop_entry_directories([path])
+        own = (item for item in self._all_items if entry.contains(item.object.file))
+        items = chain(own, self.list_included(path))
         built: set[str] = set()
         for source in (item.object.document.source for item in items):
             built.update(source.rendered.inputs if source.rendered else [source.path])
@@ -266,10 +290,10 @@ class Inventory:
         for target in self._plan.unrendered:
             if entry.contains(target.route.file) or not entry.contains_any(target.inputs):
                 continue
-            for file in set(target.inputs) - built:
+            for file in sorted(set(target.inputs) - built):
                 is_context = file in included or entry.contains(file)
-                if is_context and SCOPE_KINDS.intersection(find_kinds(self._read_text(file) or "")):
-                    return target
+                if is_context and kinds.intersection(find_kinds(self._read_text(file) or "")):
+                    return file, target
         return None
 
     def is_as_written(self, obj: KubeObject) -> bool:

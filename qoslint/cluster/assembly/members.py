@@ -13,9 +13,7 @@ so both a.yaml and c.yaml only may apply. Conflicting workloads are all checked.
 from __future__ import annotations
 
 import posixpath
-import shlex
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from operator import attrgetter
 from types import MappingProxyType
 from typing import Literal, NamedTuple
 
@@ -24,14 +22,8 @@ from qoslint.cluster.assembly.names import get_shown_name
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.findings import Notice, Remark
-from qoslint.core.gaps import Gap, GapCause
-from qoslint.core.grouping import group_by
-from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.roots import ClusterEvidence
-from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, split_variant
-from qoslint.discovery.targets import TargetStatus
 from qoslint.source.document import Route
-from qoslint.source.paths import PathSet
 from qoslint.source.worktree import STDIN
 
 _MAX_LISTED = 3
@@ -63,6 +55,8 @@ class ClusterMembers(NamedTuple):
     """The supporting objects that may apply, although nothing shows that they do."""
     neighbors: tuple[KubeObject, ...] = ()
     """The objects of the standalone targets that share context, including redefined ones."""
+    withheld: frozenset[KubeObject] = frozenset()
+    """The objects that are not context, although their builds read a file under `context`."""
     originals: Mapping[KubeObject, KubeObject] = MappingProxyType({})
     """For each object that is left out as an exact copy, the member that it repeats."""
     git_keys: frozenset[InventoryKey] = frozenset()
@@ -136,7 +130,8 @@ def list_configured_context(spec: ClusterSpec, inventory: Inventory) -> list[Inv
     return [
         item
         for item in inventory.iter_under(spec.context)
-        if item.object.file != STDIN and not _is_other_environment(spec, item.object)
+        if item.object.file != STDIN
+        and not is_other_environment(spec, item.object.file, item.object.variant)
     ]
 
 
@@ -163,109 +158,6 @@ def add_context(
     )
 
 
-def add_included_context(
-    members: ClusterMembers,
-    entry: str,
-    named: PathSet,
-    inventory: Inventory,
-    namespace: str,
-    is_configured: Callable[[Route], bool],
-) -> ClusterMembers:
-    """Apply the objects that are written under an entry of context, but built from elsewhere.
-
-    A build that is `named` as context too, or is among the members, takes precedence. If the builds
-    disagree about an object, none of them applies, and the members get a gap. Neither does a
-    version that is patched for another environment, or for a cluster that `is_configured` accepts.
-    """
-
-    def is_usable(item: InventoryItem) -> bool:
-        variant = inventory.graph.variants.find(Route(f"{inventory.find_build(item.object)}/"))
-        is_foreign = is_configured(item.route) or _is_other_stage(variant, members.name)
-        return not is_foreign or inventory.is_as_written(item.object)
-
-    items, conflicting = _choose_environment(inventory.list_included(entry), members, inventory)
-    chosen = []
-    for copies in group_by(items, lambda item: item.object.origin_file).values():
-        if any(named.contains(item.object.file) for item in copies):
-            continue
-        listed = [item for item in copies if inventory.find_build(item.object) in named.paths]
-        own = listed or [item for item in copies if members.contains(item.route)]
-        usable = own or list(filter(is_usable, copies))
-        chosen += usable
-        names = {item.object.name for item in usable}
-        conflicting += (item for item in copies if not own and item.object.name not in names)
-    for rivals in group_by(chosen, attrgetter("object.origin_file", "object.namespace")).values():
-        builds = group_by(rivals, attrgetter("object.target", "route")).values()
-        agreed = set.intersection(*(set(map(_identify_effect, build)) for build in builds))
-        conflicting += (item for item in rivals if _identify_effect(item) not in agreed)
-    gaps = [_report_builds(entry, conflicting, inventory)] if conflicting else []
-    if failed := inventory.find_failed_build(entry):
-        gaps.append(_report_failed_build(entry, failed))
-    if members.workloads:
-        members = members._replace(notices=(*members.notices, *gaps))
-    return add_context(members, [item for item in chosen if item not in conflicting], namespace)
-
-
-def _is_other_stage(variant: str, name: str) -> bool:
-    """Return whether both names have an environment word, such as prod, and share none."""
-    theirs = set(filter(ENVIRONMENT_WORD.fullmatch, split_variant(variant)))
-    ours = set(filter(ENVIRONMENT_WORD.fullmatch, split_variant(name)))
-    return bool(theirs and ours) and theirs.isdisjoint(ours)
-
-
-def _choose_environment(
-    items: list[InventoryItem], members: ClusterMembers, inventory: Inventory
-) -> tuple[list[InventoryItem], list[InventoryItem]]:
-    """Return the items for the members' environment, and all others if none is for that one."""
-    groups = group_by(items, lambda i: inventory.graph.variants.find(Route(i.object.origin_file)))
-    if len(groups.keys() - {""}) <= 1:
-        return items, []
-    own, others = [], []
-    for variant in filter(None, groups):
-        is_named = split_variant(variant) == split_variant(members.name)
-        if is_named or any(members.contains(item.route) for item in groups[variant]):
-            own += groups[variant]
-        else:
-            others += groups[variant]
-    return [*groups.get("", ()), *own], [] if own else others
-
-
-def _identify_effect(item: InventoryItem) -> object:
-    """Identify an object without the labels and annotations that overlays add to everything."""
-    obj = item.object
-    fields = {(key, item.interner.intern(obj.data[key])) for key in obj.data.keys() - {"metadata"}}
-    return obj.name, frozenset(obj.labels.items() if item.is_namespace else fields)
-
-
-def _report_failed_build(entry: str, build: TargetStatus) -> Gap:
-    message = (
-        f"A LimitRange, quota or class from {entry} is not applied, because {build.name} includes "
-        "it and cannot be rendered."
-    )
-    remedy = f"To see what to fix, run `qoslint check {shlex.quote(build.route.file)}`."
-    return Gap(GapCause.MISSING_CONTEXT, f"{entry} in {build.name}", message=message, remedy=remedy)
-
-
-def _report_builds(entry: str, items: Sequence[InventoryItem], inventory: Inventory) -> Gap:
-    obj, files = items[0].object, {item.object.origin_file for item in items}
-    copies = (item.object for item in inventory.list_included(entry))
-    builds = sorted({inventory.find_build(copy) for copy in copies if copy.origin_file in files})
-    message = (
-        f"{obj.kind} {obj.name} from {entry} is not applied, because it differs between the "
-        f"builds of {join_truncated(builds)}."
-    )
-    if len(builds) == 1:
-        message = (
-            f"{obj.kind} {obj.name} from {entry} is not applied, because qoslint cannot tell "
-            f"whether this cluster gets it as {builds[0]} renders it."
-        )
-    remedy = (
-        f"Replace {entry} under `context` or --context with the overlay that the cluster runs. "
-        "If it runs a base as it is, list that base under its `paths`."
-    )
-    return Gap(GapCause.MISSING_CONTEXT, entry, message=message, remedy=remedy)
-
-
 def add_snapshot(
     members: ClusterMembers,
     spec: ClusterSpec,
@@ -290,13 +182,10 @@ def add_snapshot(
     )
 
 
-def _is_other_environment(spec: ClusterSpec, obj: KubeObject) -> bool:
-    return _has_environment(spec, obj) and obj.variant != spec.name
-
-
-def _has_environment(spec: ClusterSpec, obj: KubeObject) -> bool:
-    """Return whether the object's chart has an environment named after the cluster."""
-    return bool(obj.variant) and (posixpath.dirname(obj.file) or ".") in spec.charts
+def is_other_environment(spec: ClusterSpec, file: str, variant: str) -> bool:
+    """Return whether a Chart.yaml has an environment for the cluster besides `variant`."""
+    has_own = (posixpath.dirname(file) or ".") in spec.charts
+    return has_own and variant not in ("", spec.name)
 
 
 def drop_replaced_by_stdin(

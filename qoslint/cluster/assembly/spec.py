@@ -110,6 +110,11 @@ def build_kind_filter(kinds: KindRegistry, clusters: Sequence[ClusterSpec]) -> K
     return KindFilter(names, known, keywords, data_keys)
 
 
+def list_context_kinds(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> frozenset[str]:
+    """Return the kinds that can affect other pods if they are under `context`."""
+    return (kinds.names | list_mutator_kinds(clusters)) - {"PodDisruptionBudget"}
+
+
 def list_size_sources(clusters: Iterable[ClusterSpec]) -> list[SizeSource]:
     """Return all that can size the containers of the configured injectors."""
     injectors = (injector for spec in clusters for injector in spec.injectors)

@@ -21,7 +21,6 @@ from qoslint.analysis.autoscaler_targets import (
     list_foreign_workloads,
     list_helm_releases,
 )
-from qoslint.cluster.manifests.kinds import CONTEXT_KINDS
 from qoslint.core.progress import stage
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part
@@ -114,7 +113,7 @@ class _Demand:
         summary = part.summary
         if self.context_paths.contains_any(part.target.files if part.target else [part.file]):
             return True
-        if part.may_build(CONTEXT_KINDS, self.context_paths):
+        if part.is_built_from(self.context_paths):
             return True
         if not self._may_reach_selection(part):
             return False

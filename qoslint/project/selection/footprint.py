@@ -16,9 +16,10 @@ from dataclasses import replace
 from functools import cache, cached_property, lru_cache
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.cluster.assembly.inventory import build_inclusion_filter
 from qoslint.cluster.assembly.spec import build_kind_filter, list_mutator_kinds, list_size_sources
 from qoslint.cluster.manifests.autoscalers import VPA_KIND
-from qoslint.cluster.manifests.kinds import CONTEXT_KINDS, SCOPE_KINDS
+from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.config.loader import Config
 from qoslint.discovery.inference.variants import split_variant
@@ -30,7 +31,7 @@ from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import CHART_NAMESPACES, Footprint, may_overlap
 from qoslint.renderers.summary import ANY, ANY_LINK, TargetSummary
 from qoslint.renderers.target import RenderTarget
-from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument, is_source_under
+from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument, is_declared_under
 from qoslint.source.paths import PathSet
 
 _NAMESPACE_WIDE_KINDS = ("LimitRange", "ResourceQuota", "Namespace")
@@ -60,6 +61,7 @@ class FootprintReader:
         config = run_spec.config
         self._kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
         self._context_paths = collect_context_paths(config)
+        self._inclusion_filter = build_inclusion_filter(self._context_paths.paths, discovery.plan)
         self.operator_keywords = config.plugins.kinds.lookup_keywords
         self._size_config_maps = {
             source.config_map for source in list_size_sources(config.clusters)
@@ -86,12 +88,17 @@ class FootprintReader:
         """Return the footprint of a change to a document, which can reach other clusters."""
         footprint, route = self.read_document(document), document.source.route
         summary = _summarize(document, self._kind_filter)
-        is_context = self._context_paths.contains(route.file)
-        if summary.has_any_kind(CONTEXT_KINDS):
-            is_context = is_source_under(document.source, self._context_paths)
+        is_context = self._context_paths.contains(route.file) or self._is_included(document)
         if is_context or self.may_apply_anywhere(summary, route):
             return replace(footprint, clusters=frozenset([ANY]))
         return replace(footprint, clusters=footprint.clusters | self.find_related_names(route))
+
+    def _is_included(self, document: Document | SkippedDocument) -> bool:
+        """Return whether a build elsewhere takes a document from an entry of context."""
+        if not isinstance(document, Document):
+            return False
+        is_deployed = is_declared_under(document.source, self._context_paths)
+        return is_deployed or any(map(self._inclusion_filter, iter_objects(document)))
 
     def may_apply_anywhere(self, summary: TargetSummary, route: Route) -> bool:
         """Return whether a summary has context objects that may apply in any cluster."""

@@ -93,6 +93,7 @@ NO_CLUSTER = "in no cluster"
 NO_CLUSTER_FOR_TARGET = "in no cluster of the configuration"
 UNUSED_PATH = "listed in `paths`, but not in that cluster"
 NO_CONTEXT = "LimitRanges, quotas or classes are unavailable"
+BROKEN_CONTEXT = "LimitRanges, quotas or classes cannot be read"
 
 
 class Row(NamedTuple):
@@ -491,3 +492,147 @@ def test_profile_file_gets_the_kubelet_rules(history, options):
     stage(history, {"worker.yaml": profile + "kubelet: {evictionHard: {nodefs.available: 10%}}"})
     [finding] = check(history, "--select=QOS602", *options)["findings"]
     assert (finding["severity"], finding["at"]["file"]) == ("error", "worker.yaml")
+
+
+POLICY = """\
+apiVersion: kyverno.io/v1
+kind: ClusterPolicy
+metadata: {name: limits}
+spec:
+  rules:
+    - name: limits
+      match: {any: [{resources: {kinds: [Namespace]}}]}
+      generate:
+        apiVersion: v1
+        kind: LimitRange
+        name: generated
+        namespace: "{{request.object.metadata.name}}"
+        generateExisting: true
+        data: {spec: {limits: [{type: Container, max: {memory: 1Gi}}]}}
+"""
+QUOTA = """\
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: memory, namespace: shop}
+spec: {hard: {limits.memory: 3Gi}}
+"""
+AGENT = POD.replace("web", "agent")
+CONTEXT_FILE = "platform/limits.yaml"
+WITH_QUOTA = CHART | {"web/templates/quota.yaml": QUOTA}
+FAILING = "resources: [%s]\npatches: [{patch: '{kind: Service, metadata: {name: gone}}'}]"
+
+
+class ContextKind(NamedTuple):
+    strict: str
+    """The object that makes a pod of the size TOO_LARGE break `rule`."""
+    lenient: str
+    rule: str
+
+
+KINDS = {
+    "LimitRange": ContextKind(LIMITS, LIMITS.replace("1Gi", "4Gi"), ERROR),
+    "policy": ContextKind(POLICY, POLICY.replace("1Gi", "4Gi"), ERROR),
+    "workload": ContextKind(
+        AGENT.replace("MEMORY", "2Gi"), AGENT.replace("MEMORY", "256Mi"), "QOS803"
+    ),
+}
+each_kind = pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
+
+
+def include_context(name, *patches, **fields):
+    content = {"resources": ["../platform"], "patches": [{"patch": text} for text in patches]}
+    return {**INCLUDED, f"{name}/kustomization.yaml": json.dumps(content | fields)}
+
+
+def enlarge_pod(history, files, config=SHARED_CONTEXT):
+    history.commit(build_files(WITH_QUOTA | files, config, FITS))
+    stage(history, build_files(WITH_QUOTA | files, config))
+
+
+def list_context_outcomes(history, *options):
+    report = check(history, *options)
+    outcomes = {item["rule"] for item in report["findings"]}
+    outcomes.update(item["cause"] for item in report["coverage"]["unchecked"])
+    return outcomes & {ERROR, "QOS803", NO_CONTEXT, BROKEN_CONTEXT}
+
+
+@pytest.mark.slow
+@each_kind
+@pytest.mark.parametrize("layout", ["overlay", "Argo CD", "conflict", "failure", "nested"])
+def test_included_context_applies_or_is_listed(history, kind, layout):
+    deployed = {"argo/apps.yaml": app("platform", "platform")}
+    nested = {CONTEXT_FILE: app("limits", "limits"), "limits/limits.yaml": kind.strict}
+    files, outcome = {
+        "overlay": (include_context("one", kind.strict) | {CONTEXT_FILE: kind.lenient}, kind.rule),
+        "Argo CD": (deployed, kind.rule),
+        "conflict": (include_context("one") | include_context("two", kind.lenient), NO_CONTEXT),
+        "failure": (INCLUDED | {"lab/kustomization.yaml": FAILING % "../platform"}, NO_CONTEXT),
+        "nested": (deployed | nested, NO_CONTEXT),
+    }[layout]
+    enlarge_pod(history, {CONTEXT_FILE: kind.strict} | files)
+    for options in [(), ("--staged",), ("--cluster=prod",), WITH_VALUES]:
+        assert list_context_outcomes(history, *options) == {outcome}, options
+
+
+@each_kind
+def test_patch_of_another_environment_is_not_context(history, kind):
+    enlarge_pod(history, include_context("staging", kind.strict) | {CONTEXT_FILE: kind.lenient})
+    assert list_context_outcomes(history) == {NO_CONTEXT}
+    assert history.status("check", "--staged") == 0
+
+
+@each_kind
+def test_other_file_of_an_overlay_is_not_context(history, kind):
+    files = include_context("lab", resources=["../platform", "own.yaml"])
+    files[CONTEXT_FILE] = QUOTA.replace("shop", "other")
+    enlarge_pod(history, files | {"lab/own.yaml": kind.strict})
+    assert list_context_outcomes(history) == list_context_outcomes(history, "--staged") == set()
+
+
+@each_kind
+def test_edit_of_any_included_kind_reaches_the_pods(history, kind):
+    files = WITH_QUOTA | include_context("one") | {CONTEXT_FILE: kind.lenient}
+    history.commit(build_files(files, SHARED_CONTEXT))
+    stage(history, {CONTEXT_FILE: kind.strict})
+    assert list_outcomes(history, "--staged") == {kind.rule}
+
+
+@each_kind
+def test_change_cannot_relax_any_included_kind(history, kind):
+    enlarge_pod(history, include_context("one") | {CONTEXT_FILE: kind.strict})
+    stage(history, {CONTEXT_FILE: kind.lenient})
+    assert list_outcomes(history, "--staged") == set()
+    assert list_outcomes(history, "--staged", "--config-from=HEAD") == {kind.rule}
+
+
+def test_workload_of_two_builds_counts_once(history):
+    files = include_context("one") | include_context("two")
+    enlarge_pod(history, files | {CONTEXT_FILE: AGENT.replace("MEMORY", "1Gi")})
+    assert list_context_outcomes(history) == set()
+
+
+def test_differing_config_map_without_effect_is_not_listed(history):
+    settings = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {JAVA_OPTS: -Xmx1g}}"
+    files = include_context("one") | include_context("two", settings.replace("1g", "2g"))
+    enlarge_pod(history, files | {CONTEXT_FILE: settings})
+    assert list_context_outcomes(history) == set()
+
+
+@pytest.mark.parametrize(
+    ("files", "outcomes"),
+    [
+        ({"platform/kustomization.yaml": FAILING % "limits.yaml"}, {BROKEN_CONTEXT}),
+        (
+            {"platform/kustomization.yaml": "resources: ['https://git.example/a/b//c?ref=v1']"},
+            {BROKEN_CONTEXT},
+        ),
+        ({CONTEXT_FILE: QUOTA + "status: ["}, {BROKEN_CONTEXT}),
+        ({CONTEXT_FILE: "apiVersion: v1\nkind: Service\nspec: ["}, set()),
+    ],
+)
+def test_change_is_told_about_context_that_already_fails(history, files, outcomes):
+    enlarge_pod(history, {CONTEXT_FILE: QUOTA} | files)
+    assert list_outcomes(history, "--staged") == outcomes
+    assert history.status("check", "--staged") == 0
+    assert history.status("check", "--staged", "--require-complete") == len(outcomes)
+    assert list_context_outcomes(history) == set()  # A full run reports the failure itself.

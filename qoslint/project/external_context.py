@@ -206,12 +206,11 @@ def _iter_included(discovery: Discovery, config: Config, context: PathSet) -> It
     """Yield the context objects that are built from the paths, but not for a checked cluster."""
     router = ClusterRouter(config.clusters, discovery.plan.graph, discovery.plan.detected_variants)
     is_included = build_inclusion_filter(context.paths, discovery.plan)
-    policy_kinds = CONTEXT_KINDS | list_mutator_kinds(config.clusters)
+    shared_kinds = CONTEXT_KINDS | list_mutator_kinds(config.clusters)
     for document in discovery.documents:
         route = document.source.route
-        is_checked = bool(router.list_specs(route))
-        if router.is_standalone(route) and get_kind(document.data) in policy_kinds:
-            is_checked = False
+        is_shared = router.is_standalone(route) and get_kind(document.data) in shared_kinds
+        is_checked = router.list_specs(route) and not is_shared
         if not is_checked and any(map(is_included, iter_objects(document))):
             yield document
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable
+from functools import partial
 from posixpath import dirname
 
-from qoslint.cluster.assembly.inventory import build_inclusion_filter
+from qoslint.cluster.assembly.inventory import build_import_filter, build_inclusion_filter
 from qoslint.cluster.assembly.spec import build_kind_filter
 from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.core.errors import UsageError
@@ -21,7 +22,7 @@ from qoslint.project.run_spec import RunSpec
 from qoslint.renderers.kustomize.references import walk_includes
 from qoslint.renderers.options import RenderOptions
 from qoslint.rendering.shared_renders import SharedRenders
-from qoslint.source.document import is_declared_under
+from qoslint.source.encoding import read_text
 from qoslint.source.paths import PathSet, is_under_any
 from qoslint.source.worktree import WorkTree
 
@@ -155,12 +156,13 @@ class RevisionLoader:
         if not self._context_builds:
             return self.discovery
         config, documents = self.run_spec.config, []
-        context = PathSet.from_paths([*config.local_context, *config.context_paths])
-        is_included = build_inclusion_filter(context.paths, self.discovery.plan)
+        paths = [*config.local_context, *config.context_paths]
+        is_included = build_inclusion_filter(paths, self.discovery.plan)
+        is_imported = build_import_filter(paths, self.discovery.plan, partial(read_text, self.tree))
         for document in self.discovery.documents:
             is_given = document.source.path not in self._context_builds
-            is_deployed = is_declared_under(document.source, context)
-            if is_given or is_deployed or any(map(is_included, iter_objects(document))):
+            objects = iter_objects(document)
+            if is_given or any(is_included(obj) or is_imported(obj) for obj in objects):
                 documents.append(document)
         return self.discovery._replace(documents=tuple(documents))
 

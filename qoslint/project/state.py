@@ -15,15 +15,14 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import compute_coverage, find_unassigned_objects
 from qoslint.cluster.assembly.cluster import report_missing_namespaces
 from qoslint.cluster.assembly.inventory import Inventory
-from qoslint.cluster.assembly.members import is_other_environment
 from qoslint.cluster.assembly.scopes import is_scope_object
-from qoslint.cluster.assembly.spec import list_context_kinds
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
 from qoslint.core.errors import require_known
 from qoslint.core.findings import Coverage, Notice, NoticeKind, Remark, select_gaps, select_notices
 from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.span import FieldPath
+from qoslint.core.text import join_truncated
 from qoslint.discovery.plan.skipped_values import read_chart_defaults
 from qoslint.discovery.result import Discovery, PatchAudit, UnreadValue
 from qoslint.project.gaps.declared import (
@@ -31,6 +30,7 @@ from qoslint.project.gaps.declared import (
     iter_unassigned_gaps,
     iter_unread_entries,
 )
+from qoslint.project.gaps.failed_context import iter_failed_context
 from qoslint.project.gaps.grouping import group_gaps
 from qoslint.project.gaps.inputs import (
     iter_file_gaps,
@@ -57,11 +57,10 @@ from qoslint.project.selection.selector import Selector
 from qoslint.project.selection.types import Selection, get_route, name_target
 from qoslint.renderers.parsing import UnreadReason
 from qoslint.source.attributes import uses_git_crypt
-from qoslint.source.document import Document, InvalidDocument, is_declared_under
+from qoslint.source.document import Document, InvalidDocument
 from qoslint.source.encoding import read_text
 from qoslint.source.locations import DocumentIndex
 from qoslint.source.paths import PathSet
-from qoslint.source.text_fields import find_kinds
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -351,30 +350,23 @@ def _report_missing_context(state: ProjectState) -> Iterator[Remark]:
             "Only the given paths were read. Add LimitRanges and PriorityClasses with --context.",
             kind=NoticeKind.ASSUMPTION,
         )
-    broken = {}
-    for document in (*state.broken_context, *_iter_failed_context(state)):
-        source = document.source
-        broken[source.rendered.target if source.rendered else source.path] = source.path
+    failures = iter_failed_context(state.clusters, state.discovery, state.selector, state.read_text)
+    broken, unfetched = {}, set()
+    for failure in (*state.broken_context, *failures):
+        source = failure.source
+        name = source.rendered.target if source.rendered else source.path
+        if failure.reason is GapCause.REMOTE:
+            unfetched.add(name)
+        else:
+            broken[name] = source.path
     for name, file in broken.items():
         message = f"A LimitRange, quota or class may be missing, because {name} cannot be read."
         yield Gap(GapCause.BROKEN_CONTEXT, name, message=message, arguments={"paths": file})
-
-
-def _iter_failed_context(state: ProjectState) -> Iterator[InvalidDocument]:
-    """Yield the unselected files and targets under the selected pods' `context` that failed."""
-    kinds = list_context_kinds(state.config.plugins.kinds, state.config.clusters)
-    selector = state.selector
-    for cluster in (item.cluster for item in state.clusters if item.workloads):
-        context = PathSet.from_paths(cluster.context_paths.paths - {"."})
-        if not context.paths:
-            continue
-        spec = selector.router.find_spec(cluster.name)
-        for failure in state.discovery.invalid:
-            route = get_route(failure)
-            if not (context.contains(route.file) or is_declared_under(failure.source, context)):
-                continue
-            is_selected = selector.has_document(failure) and selector.has_route(route)
-            if is_selected or (spec and is_other_environment(spec, route.file, route.variant)):
-                continue
-            if failure.route or kinds.intersection(find_kinds(failure.source.text)):
-                yield failure
+    if unfetched:
+        names = join_truncated(sorted(unfetched))
+        message = (
+            "A LimitRange, quota or class may be missing, because the remote sources of "
+            f"{names} are not downloaded."
+        )
+        remedy = "Pass --fetch, or list only the files that you need under `context` or --context."
+        yield Gap(GapCause.MISSING_CONTEXT, names, message=message, remedy=remedy)

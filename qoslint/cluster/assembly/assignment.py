@@ -17,7 +17,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 
-from qoslint.cluster.assembly.included_context import add_included_context
+from qoslint.cluster.assembly.included_context import IncludedContext
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
 from qoslint.cluster.assembly.members import (
     ClusterMembers,
@@ -279,7 +279,7 @@ def assign_members(
         context = (*list_configured_context(spec, inventory), *extra)
         members = add_context(members, context, spec.namespace)
         named = PathSet.from_paths({*spec.context, *context_paths} - {"."})
-        yield spec, add_included_context(members, spec, named, inventory, router.is_configured)
+        yield spec, IncludedContext(members, spec, named, inventory, router.is_configured).apply()
 
     names = [members.name for _, members in groups]
     for name, spec in router.declared.items():

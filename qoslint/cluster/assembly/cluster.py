@@ -459,7 +459,7 @@ class _ObjectFinder:
     def is_shared(self, obj: KubeObject) -> bool:
         if self.members.is_shared(obj):
             return True
-        return obj.is_under(self.context_paths) and obj not in self.members.withheld
+        return obj.is_under(self.context_paths) and not self.members.is_withheld(obj)
 
     def is_present(self, obj: KubeObject) -> bool:
         return self.members.contains(obj.route) or self.is_shared(obj)

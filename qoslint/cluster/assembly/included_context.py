@@ -10,155 +10,213 @@ Suppose that prod has `context: [platform]`, and that two overlays include `plat
 from __future__ import annotations
 
 import shlex
-from collections.abc import Callable, Iterator, Sequence
-from itertools import chain
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
 from operator import attrgetter
 
-from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
+from qoslint.cluster.assembly.inventory import Inventory, InventoryItem, InventoryKey
 from qoslint.cluster.assembly.members import ClusterMembers, add_context, group_by_key
-from qoslint.cluster.assembly.spec import ClusterSpec, build_kind_filter, list_context_kinds
-from qoslint.cluster.manifests.autoscalers import VPA_KIND
+from qoslint.cluster.assembly.spec import (
+    ClusterSpec,
+    build_kind_filter,
+    list_context_kinds,
+    list_mutator_kinds,
+)
+from qoslint.cluster.manifests.autoscalers import SCALER_KINDS
+from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.cluster.mutation.policies import POLICY_KINDS
+from qoslint.cluster.mutation.kyverno import EXCEPTION_KIND
+from qoslint.cluster.mutation.policies import (
+    NAMESPACED_POLICIES,
+    POLICY_KINDS,
+    may_change_admission,
+)
 from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, split_variant
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.objects import is_deploying_object
+from qoslint.renderers.parsing import KindFilter
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet
-
-_NAMESPACED_POLICIES = frozenset(
-    {
-        "NamespacedMutatingPolicy",
-        "NamespacedValidatingPolicy",
-        "PodDefault",
-        "Policy",
-        "PolicyException",
-        VPA_KIND,
-    }
-)
+from qoslint.source.remote import is_mounted
 
 
-def add_included_context(
-    members: ClusterMembers,
-    spec: ClusterSpec,
-    named: PathSet,
-    inventory: Inventory,
-    is_configured: Callable[[Route], bool],
-) -> ClusterMembers:
-    """Apply what is built from the `named` entries of context, and add a gap for what cannot be.
+@dataclass
+class IncludedContext:
+    """The choice of what one cluster gets from the builds that include its context."""
 
-    `is_configured` returns whether a route ends in a configured cluster.
-    """
-    if not named.paths:
-        return members
-    kinds = list_context_kinds(inventory.kinds, [spec])
-    kind_filter = build_kind_filter(inventory.kinds, [spec])
+    members: ClusterMembers
+    spec: ClusterSpec
+    named: PathSet
+    """The entries of `context` and --context."""
+    inventory: Inventory
+    is_configured: Callable[[Route], bool]
+    """Whether a route ends in a configured cluster."""
 
-    def has_effect(obj: KubeObject) -> bool:
-        return obj.kind in kinds or kind_filter.is_operator_config(obj.data)
+    def apply(self) -> ClusterMembers:
+        """Return the members with the objects that apply, and with gaps for the undecided ones."""
+        members, namespace = self.members, self.spec.namespace
+        applied: list[InventoryItem] = []
+        undecided = {}
+        for entry in sorted(self.named.paths):
+            chosen, undecided[entry] = self._choose_builds(entry)
+            members = add_context(members, [item for item in chosen if item.is_relevant], namespace)
+            applied += chosen
+        if not undecided:
+            return members
 
-    def is_wanted(item: InventoryItem, entry: str) -> bool:
+        notices = list(members.notices)
+        if members.workloads:
+            notices += self._iter_gaps(members, undecided)
+        used = {copies[0].object for copies in group_by_key(applied, namespace).values()}
+        return members._replace(
+            notices=tuple(notices),
+            is_withheld=lambda obj: obj not in used and self._needs_choice(obj),
+        )
+
+    @cached_property
+    def _kinds(self) -> frozenset[str]:
+        return list_context_kinds(self.inventory.kinds, [self.spec])
+
+    @cached_property
+    def _kind_filter(self) -> KindFilter:
+        return build_kind_filter(self.inventory.kinds, [self.spec])
+
+    @cached_property
+    def _own_targets(self) -> list[TargetStatus]:
+        return [target for target in self.inventory.targets if self._is_own(target.route)]
+
+    @cached_property
+    def _own_inputs(self) -> set[str]:
+        built = (target for target in self._own_targets if target.reason in (None, GapCause.REMOTE))
+        return {file for target in built for file in target.inputs}
+
+    def _is_own(self, route: Route) -> bool:
+        return self.members.contains(route) or self.named.contains(route.file)
+
+    def _is_context_kind(self, obj: KubeObject) -> bool:
+        if (obj.group, obj.kind) == EXCEPTION_KIND:
+            return False  # Without its exceptions, a policy could reject a correct pod.
+        return obj.kind in self._kinds or self._kind_filter.is_operator_config(obj.data)
+
+    def _is_wanted(self, item: InventoryItem, entry: str) -> bool:
         # As with plain files, --context adds workloads only to a configured cluster.
-        return entry in spec.context if item.workloads else has_effect(item.object)
+        return entry in self.spec.context if item.workloads else self._is_context_kind(item.object)
 
-    gaps: list[Gap] = []
-    applied: list[InventoryItem] = []
-    for entry in sorted(named.paths):
-        items = [item for item in inventory.list_included(entry) if is_wanted(item, entry)]
-        chosen, conflicting = _choose_builds(items, members, named, inventory, is_configured)
-        members = add_context(members, [i for i in chosen if i.is_relevant], spec.namespace)
-        applied += chosen
-        if conflicting:
-            gaps.append(_report_builds(entry, conflicting, inventory))
-        if failed := inventory.find_failed_build(entry, kinds):
-            gaps.append(_report_failed_build(entry, *failed))
+    def _needs_choice(self, obj: KubeObject) -> bool:
+        """Return whether an object of a build that reads context applies only if it is chosen."""
+        if self._is_own(obj.route) or not self._is_context_kind(obj):
+            return False
+        if any(self.inventory.get_inclusion_filter(entry)(obj) for entry in self.named.paths):
+            return True
+        # A chart or a remote base may be one that the context names.
+        file = obj.origin_file
+        is_manifest = file != obj.file and not (obj.is_chart_output or is_mounted(file))
+        return is_manifest and not self.named.contains(file)
 
-    for entry in sorted(named.paths):
-        for item in _iter_lacking(inventory.list_deployed(entry), members, named, spec.namespace):
-            if is_wanted(item, entry) or is_deploying_object(item.object.data):
-                gaps.append(_report_deployed(entry, item.object))
-                break
+    def _choose_builds(self, entry: str) -> tuple[list[InventoryItem], list[InventoryItem]]:
+        """Return the versions that apply, and those between which nothing decides.
 
-    withheld = set(filter(has_effect, _iter_other_builds(members, named, inventory)))
-    for copies in group_by_key(applied, spec.namespace).values():
-        withheld.discard(copies[0].object)
-    notices = (*members.notices, *gaps) if members.workloads else members.notices
-    return members._replace(withheld=frozenset(withheld), notices=notices)
-
-
-def _iter_lacking(
-    deployed: Sequence[InventoryItem], members: ClusterMembers, named: PathSet, namespace: str
-) -> Iterator[InventoryItem]:
-    """Yield the items that the cluster has neither from their GitOps object nor from elsewhere."""
-    if not deployed:
-        return
-    keys = group_by_key((*members.workloads, *members.supporting, *members.context), namespace)
-    for items in group_by(
-        deployed, attrgetter("object.document.source.rendered.declared_at")
-    ).values():
-        if any(members.contains(item.route) or named.contains(item.route.file) for item in items):
-            continue
-        for item in items:
-            if item.is_relevant:
-                is_present = item.key(namespace) in keys
-            else:
-                is_present = members.is_shared(item.object) or item.object.is_under(named)
-            if not is_present:
-                yield item
-
-
-def _iter_other_builds(
-    members: ClusterMembers, named: PathSet, inventory: Inventory
-) -> Iterator[KubeObject]:
-    """Yield the objects of the builds that include context, and are neither context nor members."""
-    included = chain.from_iterable(map(inventory.list_included, named.paths))
-    for target, route in {(item.object.target, item.route) for item in included}:
-        if not (members.contains(route) or named.contains(route.file)):
-            yield from inventory.by_target[target, route]
-
-
-def _choose_builds(
-    items: list[InventoryItem],
-    members: ClusterMembers,
-    named: PathSet,
-    inventory: Inventory,
-    is_configured: Callable[[Route], bool],
-) -> tuple[list[InventoryItem], list[InventoryItem]]:
-    """Return the versions that apply, and those between which nothing decides.
-
-    A build that is `named` as context too, or is among the members, takes precedence. If the builds
-    disagree about an object, none of them applies. Neither does a version that is patched for
-    another environment, or for another configured cluster.
-    """
-
-    def is_usable(item: InventoryItem) -> bool:
-        variant = inventory.graph.variants.find(Route(f"{inventory.find_build(item.object)}/"))
-        is_foreign = is_configured(item.route) or _is_other_stage(variant, members.name)
-        return not is_foreign or inventory.is_as_written(item.object)
-
-    items, conflicting = _choose_environment(items, members, inventory)
-    chosen: list[InventoryItem] = []
-    for copies in group_by(items, lambda item: item.object.origin_file).values():
-        if any(named.contains(item.object.file) for item in copies):
-            continue
-        listed = [item for item in copies if inventory.find_build(item.object) in named.paths]
-        own = listed or [item for item in copies if members.contains(item.route)]
-        usable = own or list(filter(is_usable, copies))
-        if members.variant is None:  # A cluster runs each version of its own workloads.
-            usable = [i for i in usable if not (i.workloads and members.contains(i.route))]
-        chosen += usable
-        if not own:
+        A build that is named as context too, or is among the members, takes precedence, even if it
+        deletes the object. If the builds disagree about an object, none of them applies.
+        """
+        members, inventory, named = self.members, self.inventory, self.named
+        items = [item for item in inventory.list_included(entry) if self._is_wanted(item, entry)]
+        items, undecided = _choose_environment(items, members, inventory)
+        chosen: list[InventoryItem] = []
+        for file, copies in group_by(items, lambda item: item.object.origin_file).items():
+            if any(named.contains(item.object.file) for item in copies):
+                continue
+            listed = [item for item in copies if inventory.find_build(item.object) in named.paths]
+            own = listed or [item for item in copies if members.contains(item.route)]
+            if own or file in self._own_inputs:
+                chosen += own
+                continue
+            usable = list(filter(self._is_usable, copies))
+            chosen += usable
             names = {(item.object.kind, item.object.name) for item in usable}
-            conflicting += (i for i in copies if (i.object.kind, i.object.name) not in names)
-    for rivals in group_by(chosen, _identify_place).values():
+            undecided += (i for i in copies if (i.object.kind, i.object.name) not in names)
+        if members.variant is None:  # A cluster runs each version of its own workloads.
+            chosen = [i for i in chosen if not (i.workloads and members.contains(i.route))]
+        conflicting = dict.fromkeys(_iter_conflicting(chosen))
+        return [item for item in chosen if item not in conflicting], [*undecided, *conflicting]
+
+    def _is_usable(self, item: InventoryItem) -> bool:
+        """Return whether the cluster can take an object from a build that is not its own."""
+        graph, name = self.inventory.graph, self.members.name
+        variant = graph.variants.find(Route(f"{self.inventory.find_build(item.object)}/"))
+        is_foreign = self.is_configured(item.route) or _is_other_stage(variant, name)
+        if not item.workloads:
+            return not is_foreign or self.inventory.is_as_written(item.object)
+        # A shared directory often has workloads that only some environments run.
+        has_other_name = bool(variant) and split_variant(variant) != split_variant(name)
+        has_other_cluster = len(graph.evidence) > 1 and bool(graph.find_clusters(item.route))
+        return not (is_foreign or has_other_name or has_other_cluster)
+
+    def _iter_gaps(
+        self, members: ClusterMembers, undecided: Mapping[str, Sequence[InventoryItem]]
+    ) -> Iterator[Gap]:
+        """Yield the gaps of each entry. `members` have the context that applies."""
+        inventory, namespace = self.inventory, self.spec.namespace
+        keys = group_by_key((*members.workloads, *members.supporting, *members.context), namespace)
+        quota_namespaces = self._find_quota_namespaces(keys)
+
+        def may_matter(item: InventoryItem) -> bool:
+            obj = item.object
+            if (obj.group, obj.kind) in POLICY_KINDS:
+                return may_change_admission(obj, self.spec.mutators)
+            if not (item.workloads or (obj.group, obj.kind) in SCALER_KINDS):
+                return True
+            takes_room = obj.kind == "DaemonSet" and bool(self.spec.nodes)
+            return takes_room or (obj.namespace or namespace) in quota_namespaces
+
+        kinds = self._kinds
+        if not (quota_namespaces or self.spec.nodes):
+            kinds = SCOPE_KINDS | {"Namespace"} | list_mutator_kinds([self.spec])
+        for entry, items in undecided.items():
+            if conflicting := list(filter(may_matter, items)):
+                yield _report_builds(entry, conflicting, inventory)
+            if failed := inventory.find_failed_build(entry, kinds):
+                yield _report_failed_build(entry, *failed)
+            if lacking := next(filter(may_matter, self._iter_lacking(entry, keys)), None):
+                yield _report_imported(entry, lacking.object)
+
+    def _find_quota_namespaces(self, keys: Iterable[InventoryKey]) -> set[str]:
+        """Return the namespaces of the checked workloads that have a quota, or may get one."""
+        used = {item.object.namespace or self.spec.namespace for item in self.members.workloads}
+        policies = (obj for kind in POLICY_KINDS for obj in self.inventory.by_kind.get(kind, ()))
+        if any("ResourceQuota" in policy.document.text for policy in policies):
+            return used
+        return used & {namespace for _, kind, namespace, _ in keys if kind == "ResourceQuota"}
+
+    def _iter_lacking(self, entry: str, keys: Container[object]) -> Iterator[InventoryItem]:
+        """Yield what an entry brings in from other sources, unless the cluster has it."""
+        # An entry point of the cluster states what the cluster gets from it.
+        roots = {target.route.file for target in self._own_targets if not target.route.listed.path}
+        declared_at = attrgetter("object.document.source.rendered.declared_at")
+        for items in group_by(self.inventory.list_imported(entry), declared_at).values():
+            if any(self._is_own(item.route) or item.route.file in roots for item in items):
+                continue
+            for item in items:
+                obj = item.object
+                if item.is_relevant:
+                    is_present = item.key(self.spec.namespace) in keys
+                else:
+                    is_present = self.members.is_shared(obj) or obj.is_under(self.named)
+                is_wanted = self._is_wanted(item, entry) or is_deploying_object(obj.data)
+                if is_wanted and not is_present:
+                    yield item
+
+
+def _iter_conflicting(items: Iterable[InventoryItem]) -> Iterator[InventoryItem]:
+    """Yield the items that another build of the same file changes or leaves out."""
+    for rivals in group_by(items, _identify_place).values():
         builds = group_by(rivals, attrgetter("object.target", "route")).values()
         agreed = set.intersection(*(set(map(_identify_effect, build)) for build in builds))
-        conflicting += (item for item in rivals if _identify_effect(item) not in agreed)
-    undecided = set(conflicting)
-    return [item for item in chosen if item not in undecided], conflicting
+        yield from (item for item in rivals if _identify_effect(item) not in agreed)
 
 
 def _is_other_stage(variant: str, name: str) -> bool:
@@ -189,12 +247,12 @@ def _identify_place(item: InventoryItem) -> tuple[str, str | None]:
     """Return an object's file, and its namespace if it has no effect on other namespaces."""
     obj = item.object
     # Kustomize also gives a namespace to cluster-scoped custom resources.
-    is_policy = (obj.group, obj.kind) in POLICY_KINDS and obj.kind not in _NAMESPACED_POLICIES
+    is_policy = (obj.group, obj.kind) in POLICY_KINDS and obj.kind not in NAMESPACED_POLICIES
     return obj.origin_file, None if is_policy or obj.kind == "DaemonSet" else obj.namespace
 
 
 def _identify_effect(item: InventoryItem) -> object:
-    """Identify an object without the labels and annotations that overlays add to everything."""
+    """Identify an object without its own labels and annotations, which overlays often add."""
     obj = item.object
     if item.is_namespace:
         return obj.name, frozenset(obj.labels.items())
@@ -212,14 +270,14 @@ def _report_failed_build(entry: str, file: str, build: TargetStatus) -> Gap:
     return Gap(GapCause.MISSING_CONTEXT, f"{entry} in {build.name}", message=message, remedy=remedy)
 
 
-def _report_deployed(entry: str, obj: KubeObject) -> Gap:
+def _report_imported(entry: str, obj: KubeObject) -> Gap:
     message = (
-        f"{obj.kind} {obj.name} is not applied. It comes from {obj.target.name} in {entry}, and "
-        "qoslint cannot tell whether that is deployed to this cluster."
+        f"{obj.kind} {obj.name} is not applied, because qoslint cannot tell whether this cluster "
+        f"gets it. It comes from {obj.target.name}, which is built with a file in {entry}."
     )
     remedy = (
-        f"Replace {entry} under `context` or --context with the manifests or local charts that the "
-        "cluster runs, or with a file that is exported from the cluster."
+        f"Replace {entry} under `context` or --context with the manifests, overlays or local "
+        "charts that the cluster runs, or with a file that is exported from the cluster."
     )
     return Gap(
         GapCause.MISSING_CONTEXT, f"{obj.target.name} in {entry}", message=message, remedy=remedy
@@ -228,19 +286,15 @@ def _report_deployed(entry: str, obj: KubeObject) -> Gap:
 
 def _report_builds(entry: str, items: Sequence[InventoryItem], inventory: Inventory) -> Gap:
     obj, files = items[0].object, {item.object.origin_file for item in items}
-    copies = (item.object for item in inventory.list_included(entry))
-    builds = sorted({inventory.find_build(copy) for copy in copies if copy.origin_file in files})
+    copies = [item for item in inventory.list_included(entry) if item.object.origin_file in files]
+    builds = join_truncated(sorted({inventory.find_build(item.object) for item in copies}))
     message = (
-        f"{obj.kind} {obj.name} from {entry} is not applied, because it differs between the "
-        f"builds of {join_truncated(builds)}."
+        f"{obj.kind} {obj.name} from {entry} is not applied, because qoslint cannot tell which "
+        f"version of it this cluster gets, if any. It is built by {builds}."
     )
-    if len(builds) == 1:
-        message = (
-            f"{obj.kind} {obj.name} from {entry} is not applied, because qoslint cannot tell "
-            f"whether this cluster gets it as {builds[0]} renders it."
-        )
     remedy = (
-        f"Replace {entry} under `context` or --context with the overlay that the cluster runs. "
-        "If it runs a base as it is, list that base under its `paths`."
+        f"Replace {entry} under `context` or --context with only the files or the overlay that the "
+        "cluster runs. To have the pods of an overlay or base checked, list it under the cluster's "
+        "`paths` instead."
     )
     return Gap(GapCause.MISSING_CONTEXT, entry, message=message, remedy=remedy)

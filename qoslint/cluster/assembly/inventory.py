@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from itertools import chain, groupby
 from operator import attrgetter
+from posixpath import dirname
 from typing import Any, TypeAlias
 
 from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
@@ -24,7 +25,6 @@ from qoslint.discovery.patches import PatchedObject
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Plan, TargetStatus
 from qoslint.renderers.kustomize.references import walk_includes
-from qoslint.renderers.records import ChartSpec
 from qoslint.source.document import (
     Document,
     DocumentKey,
@@ -33,10 +33,13 @@ from qoslint.source.document import (
     is_declared_under,
     parse_valid_documents,
 )
+from qoslint.source.paths import PathSet
+from qoslint.source.remote import is_mounted
 from qoslint.source.text_fields import find_field_values, find_kinds
 from qoslint.source.worktree import STDIN
 
 _DOCUMENT_START = re.compile(r"^---", re.MULTILINE)
+_IMPORT = re.compile(r"^[^#\n]*(?:helmCharts|://|github\.com|git@)", re.MULTILINE)
 
 
 class ValueInterner:
@@ -143,12 +146,41 @@ def build_inclusion_filter(paths: Collection[str], plan: Plan) -> Callable[[Kube
         if entries.contains(obj.file):
             return False
         target = plan.definitions.get((obj.target.name, obj.route))
-        if target and isinstance(target.spec, ChartSpec) and entries.contains(target.directory):
-            return True  # Helm names a template after its chart, and not by its path.
+        if target and entries.contains(target.directory):
+            return True  # Even a template or a remote file, whose path is not under the entry.
         is_from_base = obj.origin_file in included and obj.is_under(entries)
         return is_from_base or entries.contains(obj.origin_file)
 
     return is_included
+
+
+def list_importers(
+    paths: PathSet, layout: RepositoryLayout, read_text: SourceTextLookup
+) -> list[str]:
+    """Return the kustomizations under `paths`, and their bases, that name a chart or a URL."""
+    directories = filter(paths.contains, layout.kustomizations)
+    included = set(walk_includes(directories, layout.kustomizations))
+    files = (file for file in layout.kustomization_files if dirname(file) in included)
+    return [file for file in files if _IMPORT.search(read_text(file) or "")]
+
+
+def build_import_filter(
+    paths: Iterable[str], plan: Plan, read_text: SourceTextLookup
+) -> Callable[[KubeObject], bool]:
+    """Return a test for the objects that a file under `paths` may bring in from another source.
+
+    That file has a GitOps object, or is a kustomization with a chart or a remote base.
+    """
+    entries = plan.graph.drop_entry_directories(paths)
+    importers = PathSet.from_paths(list_importers(entries, plan.layout, read_text))
+
+    def is_imported(obj: KubeObject) -> bool:
+        if is_declared_under(obj.document.source, entries):
+            return True
+        is_external = is_mounted(obj.origin_file) or "templates/" in obj.origin_file
+        return is_external and obj.is_under(importers)
+
+    return is_imported
 
 
 class Inventory:
@@ -168,8 +200,10 @@ class Inventory:
         self.kinds = kinds
         self._read_text = read_text
         self._list_unbuilt_names = cache(self._search_unbuilt_names)
+        self.is_as_written = cache(self._is_as_written)
+        self.get_inclusion_filter = cache(lambda path: build_inclusion_filter([path], self._plan))
         self.list_included = cache(self._list_included)
-        self.list_deployed = cache(self._list_deployed)
+        self.list_imported = cache(self._list_imported)
         self.find_failed_build = cache(self._find_failed_build)
         self._interner = interner = ValueInterner()
         self._plan = plan = discovery.plan
@@ -263,15 +297,15 @@ class Inventory:
 
     def _list_included(self, path: str) -> list[InventoryItem]:
         """Return the objects that targets outside `path` build from what is under it."""
-        is_included = build_inclusion_filter([path], self._plan)
+        is_included = self.get_inclusion_filter(path)
         return [item for item in self._all_items if is_included(item.object)]
 
-    def _list_deployed(self, path: str) -> list[InventoryItem]:
-        """Return what the GitOps objects under `path` deploy from other directories."""
-        entry = self.graph.drop_entry_directories([path])
+    def _list_imported(self, path: str) -> list[InventoryItem]:
+        """Return what the files under `path` may bring in, apart from the included objects."""
+        is_imported = build_import_filter([path], self._plan, self._read_text)
         included = set(self.list_included(path))
         others = (item for item in self._all_items if item not in included)
-        return [item for item in others if is_declared_under(item.object.document.source, entry)]
+        return [item for item in others if is_imported(item.object)]
 
     def _find_failed_build(
         self, path: str, kinds: frozenset[str]
@@ -290,13 +324,13 @@ class Inventory:
         for target in self._plan.unrendered:
             if entry.contains(target.route.file) or not entry.contains_any(target.inputs):
                 continue
-            for file in sorted(set(target.inputs) - built):
+            for file in sorted(set(target.inputs) - built - self.layout.references.patches):
                 is_context = file in included or entry.contains(file)
                 if is_context and kinds.intersection(find_kinds(self._read_text(file) or "")):
                     return file, target
         return None
 
-    def is_as_written(self, obj: KubeObject) -> bool:
+    def _is_as_written(self, obj: KubeObject) -> bool:
         """Return whether a build leaves an object as it is in its file, apart from the metadata."""
         documents = parse_valid_documents(obj.origin_file, self._read_text(obj.origin_file) or "")
         return any(

@@ -55,8 +55,8 @@ class ClusterMembers(NamedTuple):
     """The supporting objects that may apply, although nothing shows that they do."""
     neighbors: tuple[KubeObject, ...] = ()
     """The objects of the standalone targets that share context, including redefined ones."""
-    withheld: frozenset[KubeObject] = frozenset()
-    """The objects that are not context, although their builds read a file under `context`."""
+    is_withheld: Callable[[KubeObject], bool] = lambda _: False
+    """Whether an object is not context, although its build reads a file under `context`."""
     originals: Mapping[KubeObject, KubeObject] = MappingProxyType({})
     """For each object that is left out as an exact copy, the member that it repeats."""
     git_keys: frozenset[InventoryKey] = frozenset()

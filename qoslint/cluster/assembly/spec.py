@@ -112,7 +112,8 @@ def build_kind_filter(kinds: KindRegistry, clusters: Sequence[ClusterSpec]) -> K
 
 def list_context_kinds(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> frozenset[str]:
     """Return the kinds that can affect other pods if they are under `context`."""
-    return (kinds.names | list_mutator_kinds(clusters)) - {"PodDisruptionBudget"}
+    # No rule reads a budget under `context`, and a Service is rarely the workload of Knative.
+    return (kinds.names | list_mutator_kinds(clusters)) - {"PodDisruptionBudget", "Service"}
 
 
 def list_size_sources(clusters: Iterable[ClusterSpec]) -> list[SizeSource]:

@@ -82,6 +82,18 @@ def find_mutating_policies(context: PolicyContext) -> list[MutatingPolicy]:
     return [policy for policy in policies if policy.effect is not MutationEffect.NONE]
 
 
+def may_change_admission(obj: KubeObject, overrides: Mapping[str, MutatorOverride]) -> bool:
+    """Return whether an object of `POLICY_KINDS` may change pods, or generate what limits them."""
+    kind, text = (obj.group, obj.kind), obj.document.text
+    if kind not in _READERS or "LimitRange" in text or "ResourceQuota" in text:
+        return True
+    by_kind = {**dict.fromkeys(POLICY_KINDS, ()), kind: (obj,)}
+    context = PolicyContext(
+        by_kind, complete=False, default_namespace="default", overrides=overrides
+    )
+    return not all(policy.effect.is_assumed for policy in find_mutating_policies(context))
+
+
 def _apply_override(
     policy: MutatingPolicy, obj: KubeObject, context: PolicyContext
 ) -> MutatingPolicy:
@@ -338,3 +350,15 @@ POLICY_KINDS = frozenset(
     }
 )
 """The API group and kind of every object in a `PolicyContext`."""
+
+NAMESPACED_POLICIES = frozenset(
+    {
+        "NamespacedMutatingPolicy",
+        "NamespacedValidatingPolicy",
+        "PodDefault",
+        "Policy",
+        "PolicyException",
+        VPA_KIND,
+    }
+)
+"""The kinds among `POLICY_KINDS` that are in a namespace."""

@@ -516,9 +516,11 @@ kind: ResourceQuota
 metadata: {name: memory, namespace: shop}
 spec: {hard: {limits.memory: 3Gi}}
 """
+SERVICE = "apiVersion: v1\nkind: Service\nmetadata: {name: web}\n"
 AGENT = POD.replace("web", "agent")
 CONTEXT_FILE = "platform/limits.yaml"
 WITH_QUOTA = CHART | {"web/templates/quota.yaml": QUOTA}
+REMOTE_BASE = {"platform/kustomization.yaml": "resources: ['https://git.example/a/b//c?ref=v1']"}
 FAILING = "resources: [%s]\npatches: [{patch: '{kind: Service, metadata: {name: gone}}'}]"
 
 
@@ -605,6 +607,59 @@ def test_change_cannot_relax_any_included_kind(history, kind):
     assert list_outcomes(history, "--staged", "--config-from=HEAD") == {kind.rule}
 
 
+@each_kind
+def test_object_that_the_cluster_deletes_is_not_taken_from_another_build(history, kind):
+    files = include_context("one", "$patch: delete\n" + kind.strict) | include_context("two")
+    config = configure("paths: [web, one], context: [platform]")
+    enlarge_pod(history, files | {CONTEXT_FILE: kind.strict}, config)
+    assert list_context_outcomes(history) == list_context_outcomes(history, "--staged") == set()
+
+
+@pytest.mark.parametrize(("namespace", "outcomes"), [("shop", {NO_CONTEXT}), ("tools", set())])
+def test_workload_of_another_environment_is_listed_if_it_shares_a_quota(
+    history, namespace, outcomes
+):
+    agent = KINDS["workload"].strict.replace("shop", namespace)
+    enlarge_pod(history, include_context("staging") | {CONTEXT_FILE: agent})
+    assert list_outcomes(history, "--staged") == outcomes
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("deployed", "outcome"), [("platform", ERROR), ("one", NO_CONTEXT)])
+def test_chart_that_the_context_inflates(history, deployed, outcome):
+    content = {"helmGlobals": {"chartHome": "../charts"}, "helmCharts": [{"name": "limits"}]}
+    files = {
+        f"{deployed}/kustomization.yaml": "resources: [../platform]",
+        "platform/kustomization.yaml": json.dumps(content),
+        CONTEXT_FILE: "",
+        "argo/apps.yaml": app("platform", deployed),
+        "argo/values.yaml": "kustomize.buildOptions: --load-restrictor LoadRestrictionsNone",
+        "charts/limits/Chart.yaml": "{apiVersion: v2, name: limits, version: 1.0.0}",
+        "charts/limits/values.yaml": "{}",
+        "charts/limits/templates/limits.yaml": LIMITS,
+    }
+    enlarge_pod(history, files)
+    for options in [(), ("--staged",), WITH_VALUES]:
+        assert list_context_outcomes(history, *options) == {outcome}, options
+
+
+def test_differing_policy_without_effect_is_not_listed(history):
+    policy = POLICY.replace("LimitRange", "NetworkPolicy")
+    files = include_context("one") | include_context("two", policy.replace("generated", "other"))
+    enlarge_pod(history, files | {CONTEXT_FILE: policy})
+    assert list_context_outcomes(history) == set()
+
+
+def test_application_for_another_destination_is_not_listed(history):
+    files = {
+        "root.yaml": app("root", "platform"),
+        CONTEXT_FILE: app("web", "web", "name: prod") + app("limits", "limits", "name: lab"),
+        "limits/limits.yaml": LIMITS,
+    }
+    enlarge_pod(history, files, "context: [platform]")
+    assert list_context_outcomes(history) == set()
+
+
 def test_workload_of_two_builds_counts_once(history):
     files = include_context("one") | include_context("two")
     enlarge_pod(history, files | {CONTEXT_FILE: AGENT.replace("MEMORY", "1Gi")})
@@ -622,12 +677,17 @@ def test_differing_config_map_without_effect_is_not_listed(history):
     ("files", "outcomes"),
     [
         ({"platform/kustomization.yaml": FAILING % "limits.yaml"}, {BROKEN_CONTEXT}),
+        (REMOTE_BASE, {NO_CONTEXT}),
+        (include_context("one") | REMOTE_BASE, {NO_CONTEXT}),
+        ({"argo/apps.yaml": app("platform", "platform")} | REMOTE_BASE, {NO_CONTEXT}),
+        ({"platform/kustomization.yaml": "resources: [limits.yaml"}, {BROKEN_CONTEXT}),
+        ({"platform/kustomization.yaml": "resources: [gone.yaml]"}, {BROKEN_CONTEXT}),
         (
-            {"platform/kustomization.yaml": "resources: ['https://git.example/a/b//c?ref=v1']"},
-            {BROKEN_CONTEXT},
+            {"platform/kustomization.yaml": FAILING % "limits.yaml", CONTEXT_FILE: SERVICE},
+            set(),
         ),
         ({CONTEXT_FILE: QUOTA + "status: ["}, {BROKEN_CONTEXT}),
-        ({CONTEXT_FILE: "apiVersion: v1\nkind: Service\nspec: ["}, set()),
+        ({CONTEXT_FILE: SERVICE + "spec: ["}, set()),
     ],
 )
 def test_change_is_told_about_context_that_already_fails(history, files, outcomes):

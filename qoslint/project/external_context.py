@@ -14,7 +14,7 @@ from typing import TypeVar
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.inventory import build_inclusion_filter
-from qoslint.cluster.assembly.spec import list_mutator_kinds
+from qoslint.cluster.assembly.spec import build_kind_filter, list_mutator_kinds
 from qoslint.cluster.manifests.kinds import CONTEXT_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.config.loader import Config
@@ -27,7 +27,7 @@ from qoslint.discovery.result import Discovery
 from qoslint.project.fetching import Fetcher
 from qoslint.remote.context import ExternalContext, RemoteContext
 from qoslint.renderers.options import RenderOptions
-from qoslint.renderers.parsing import KindFilter, get_kind
+from qoslint.renderers.parsing import KindFilter
 from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.document import Document, DocumentKey, InvalidDocument, RenderInfo
 from qoslint.source.locations import FileSourceMap
@@ -206,12 +206,15 @@ def _iter_included(discovery: Discovery, config: Config, context: PathSet) -> It
     """Yield the context objects that are built from the paths, but not for a checked cluster."""
     router = ClusterRouter(config.clusters, discovery.plan.graph, discovery.plan.detected_variants)
     is_included = build_inclusion_filter(context.paths, discovery.plan)
-    shared_kinds = CONTEXT_KINDS | list_mutator_kinds(config.clusters)
+    kinds = CONTEXT_KINDS | list_mutator_kinds(config.clusters)
+    kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
     for document in discovery.documents:
         route = document.source.route
-        is_shared = router.is_standalone(route) and get_kind(document.data) in shared_kinds
-        is_checked = router.list_specs(route) and not is_shared
-        if not is_checked and any(map(is_included, iter_objects(document))):
+        if router.list_specs(route) and not router.is_standalone(route):
+            continue
+        # A workload comes from the change, or a renamed one would count twice.
+        objects = filter(is_included, iter_objects(document))
+        if any(obj.kind in kinds or kind_filter.is_operator_config(obj.data) for obj in objects):
             yield document
 
 

@@ -14,6 +14,7 @@ from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Se
 from dataclasses import dataclass
 from functools import cached_property
 from operator import attrgetter
+from typing import TypeAlias
 
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem, InventoryKey
 from qoslint.cluster.assembly.members import ClusterMembers, add_context, group_by_key
@@ -25,7 +26,7 @@ from qoslint.cluster.assembly.spec import (
 )
 from qoslint.cluster.manifests.autoscalers import SCALER_KINDS
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
-from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.objects import KubeObject, TargetKey
 from qoslint.cluster.mutation.kyverno import EXCEPTION_KIND
 from qoslint.cluster.mutation.policies import (
     NAMESPACED_POLICIES,
@@ -42,6 +43,8 @@ from qoslint.renderers.parsing import KindFilter
 from qoslint.source.document import Route
 from qoslint.source.paths import PathSet
 from qoslint.source.remote import is_mounted
+
+_Build: TypeAlias = tuple[TargetKey, Route]
 
 
 @dataclass
@@ -72,9 +75,10 @@ class IncludedContext:
         if members.workloads:
             notices += self._iter_gaps(members, undecided)
         used = {copies[0].object for copies in group_by_key(applied, namespace).values()}
+        only_builds = self._find_only_builds(applied)
         return members._replace(
             notices=tuple(notices),
-            is_withheld=lambda obj: obj not in used and self._needs_choice(obj),
+            is_withheld=lambda obj: obj not in used and self._needs_choice(obj, only_builds),
         )
 
     @cached_property
@@ -89,10 +93,14 @@ class IncludedContext:
     def _own_targets(self) -> list[TargetStatus]:
         return [target for target in self.inventory.targets if self._is_own(target.route)]
 
-    @cached_property
-    def _own_inputs(self) -> set[str]:
-        built = (target for target in self._own_targets if target.reason in (None, GapCause.REMOTE))
-        return {file for target in built for file in target.inputs}
+    def _list_own_inputs(self, entry: str) -> set[str]:
+        """Return the files that the cluster's builds of an entry read."""
+        paths = PathSet.from_paths([entry])
+        files: set[str] = set()
+        for target in self._own_targets:
+            if target.reason in (None, GapCause.REMOTE) and paths.contains_any(target.inputs):
+                files.update(target.inputs)
+        return files
 
     def _is_own(self, route: Route) -> bool:
         return self.members.contains(route) or self.named.contains(route.file)
@@ -106,12 +114,23 @@ class IncludedContext:
         # As with plain files, --context adds workloads only to a configured cluster.
         return entry in self.spec.context if item.workloads else self._is_context_kind(item.object)
 
-    def _needs_choice(self, obj: KubeObject) -> bool:
+    def _find_only_builds(self, applied: Iterable[InventoryItem]) -> set[_Build]:
+        """Return the builds that alone supply a file of context, and are for no other cluster."""
+        builds: set[_Build] = set()
+        for items in group_by(applied, attrgetter("object.origin_file")).values():
+            suppliers = {(item.object.target, item.route) for item in items}
+            if len(suppliers) == 1 and not self._is_foreign(items[0]):
+                builds |= suppliers
+        return builds
+
+    def _needs_choice(self, obj: KubeObject, only_builds: Container[_Build]) -> bool:
         """Return whether an object of a build that reads context applies only if it is chosen."""
         if self._is_own(obj.route) or not self._is_context_kind(obj):
             return False
         if any(self.inventory.get_inclusion_filter(entry)(obj) for entry in self.named.paths):
             return True
+        if (obj.target, obj.route) in only_builds:
+            return False  # Its policies may be what makes pods fit its LimitRanges.
         # A chart or a remote base may be one that the context names.
         file = obj.origin_file
         is_manifest = file != obj.file and not (obj.is_chart_output or is_mounted(file))
@@ -120,20 +139,24 @@ class IncludedContext:
     def _choose_builds(self, entry: str) -> tuple[list[InventoryItem], list[InventoryItem]]:
         """Return the versions that apply, and those between which nothing decides.
 
-        A build that is named as context too, or is among the members, takes precedence, even if it
-        deletes the object. If the builds disagree about an object, none of them applies.
+        The cluster's own build takes precedence, even if it deletes the object. Next is a build of
+        a directory that is named as context. If the builds disagree, none of them applies.
         """
         members, inventory, named = self.members, self.inventory, self.named
         items = [item for item in inventory.list_included(entry) if self._is_wanted(item, entry)]
         items, undecided = _choose_environment(items, members, inventory)
+        own_inputs = self._list_own_inputs(entry)
         chosen: list[InventoryItem] = []
         for file, copies in group_by(items, lambda item: item.object.origin_file).items():
             if any(named.contains(item.object.file) for item in copies):
                 continue
             listed = [item for item in copies if inventory.find_build(item.object) in named.paths]
-            own = listed or [item for item in copies if members.contains(item.route)]
-            if own or file in self._own_inputs:
+            own = [item for item in listed or copies if members.contains(item.route)]
+            if own or file in own_inputs:
                 chosen += own
+                continue
+            if listed:
+                chosen += listed
                 continue
             usable = list(filter(self._is_usable, copies))
             chosen += usable
@@ -144,17 +167,25 @@ class IncludedContext:
         conflicting = dict.fromkeys(_iter_conflicting(chosen))
         return [item for item in chosen if item not in conflicting], [*undecided, *conflicting]
 
+    def _find_variant(self, item: InventoryItem) -> str:
+        build = self.inventory.find_build(item.object)
+        return self.inventory.graph.variants.find(Route(f"{build}/"))
+
+    def _is_foreign(self, item: InventoryItem) -> bool:
+        """Return whether a build is for a configured cluster, or for another environment."""
+        is_other_stage = _is_other_stage(self._find_variant(item), self.members.name)
+        return is_other_stage or self.is_configured(item.route)
+
     def _is_usable(self, item: InventoryItem) -> bool:
         """Return whether the cluster can take an object from a build that is not its own."""
         graph, name = self.inventory.graph, self.members.name
-        variant = graph.variants.find(Route(f"{self.inventory.find_build(item.object)}/"))
-        is_foreign = self.is_configured(item.route) or _is_other_stage(variant, name)
+        variant, is_foreign = self._find_variant(item), self._is_foreign(item)
         if not item.workloads:
             return not is_foreign or self.inventory.is_as_written(item.object)
         # A shared directory often has workloads that only some environments run.
         has_other_name = bool(variant) and split_variant(variant) != split_variant(name)
         has_other_cluster = len(graph.evidence) > 1 and bool(graph.find_clusters(item.route))
-        return not (is_foreign or has_other_name or has_other_cluster)
+        return not (is_foreign or has_other_name or has_other_cluster or item.object.is_example)
 
     def _iter_gaps(
         self, members: ClusterMembers, undecided: Mapping[str, Sequence[InventoryItem]]

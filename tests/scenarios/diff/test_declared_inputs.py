@@ -187,6 +187,9 @@ ROWS = {
     "patched context from the base revision": Row(
         PLAIN | PATCHED, BASE_AS_CONTEXT, ERROR, ("--config-from=HEAD",)
     ),
+    "context beside an entry point": Row(
+        PLAIN | PATCHED | {"platform/argo/apps.yaml": app("web", "web")}, BASE_AS_CONTEXT, ERROR
+    ),
     "deployed context": Row(PLAIN | {"argo/apps.yaml": app("a", "platform")}, AS_CONTEXT, ERROR),
     "context option": Row(
         PLAIN | ARGO | INCLUDED, "{}", ERROR, ("--context=platform/limits.yaml",)
@@ -585,7 +588,7 @@ def test_patch_of_another_environment_is_not_context(history, kind):
 
 @each_kind
 def test_other_file_of_an_overlay_is_not_context(history, kind):
-    files = include_context("lab", resources=["../platform", "own.yaml"])
+    files = include_context("lab", resources=["../platform", "own.yaml"]) | include_context("two")
     files[CONTEXT_FILE] = QUOTA.replace("shop", "other")
     enlarge_pod(history, files | {"lab/own.yaml": kind.strict})
     assert list_context_outcomes(history) == list_context_outcomes(history, "--staged") == set()
@@ -599,8 +602,8 @@ def test_edit_of_any_included_kind_reaches_the_pods(history, kind):
     assert list_outcomes(history, "--staged") == {kind.rule}
 
 
-@each_kind
-def test_change_cannot_relax_any_included_kind(history, kind):
+def test_change_cannot_relax_an_included_policy(history):
+    kind = KINDS["policy"]
     enlarge_pod(history, include_context("one") | {CONTEXT_FILE: kind.strict})
     stage(history, {CONTEXT_FILE: kind.lenient})
     assert list_outcomes(history, "--staged") == set()
@@ -658,6 +661,34 @@ def test_application_for_another_destination_is_not_listed(history):
     }
     enlarge_pod(history, files, "context: [platform]")
     assert list_context_outcomes(history) == set()
+
+
+def test_own_deployment_of_the_context_takes_precedence(history):
+    files = {CONTEXT_FILE: AGENT.replace("MEMORY", "1Gi").replace("agent", '"agent-${env}"')}
+    for name in ("prod", "lab"):
+        settings = f"postBuild: {{substitute: {{env: {name}}}}}"
+        files[f"clusters/{name}/apps.yaml"] = flux("platform", "platform", settings)
+    enlarge_pod(history, files, "context: [platform]\n" + configure("paths: [web, clusters/prod]"))
+    assert "prod: shop/agent-prod" in list_pods(history)
+    assert list_context_outcomes(history, "--staged") == set()
+
+
+def test_context_applies_if_the_cluster_builds_its_base_for_another_namespace(history):
+    files = include_context("one") | INDIRECT
+    files["tools/kustomization.yaml"] = "resources: [../common]\nnamespace: tools"
+    enlarge_pod(history, files, configure("paths: [web, tools], context: [platform]"))
+    assert list_context_outcomes(history, "--staged") == {ERROR}
+
+
+@pytest.mark.parametrize(("name", "outcomes"), [("one", {ERROR}), ("staging", set())])
+def test_policy_of_the_only_build_applies_unless_it_is_for_another_environment(
+    history, name, outcomes
+):
+    files = include_context(name, resources=["../platform", "own.yaml"])
+    enlarge_pod(
+        history, files | {CONTEXT_FILE: KINDS["LimitRange"].lenient, f"{name}/own.yaml": POLICY}
+    )
+    assert list_context_outcomes(history) == list_context_outcomes(history, "--staged") == outcomes
 
 
 def test_workload_of_two_builds_counts_once(history):

@@ -139,7 +139,7 @@ def build_inclusion_filter(paths: Collection[str], plan: Plan) -> Callable[[Kube
     """
     if not paths:
         return lambda _: False
-    entries = plan.graph.drop_entry_directories(paths)
+    entries = PathSet.from_paths(paths)
     included = set(walk_includes(entries.paths, plan.layout.kustomizations))
 
     def is_included(obj: KubeObject) -> bool:
@@ -171,7 +171,7 @@ def build_import_filter(
 
     That file has a GitOps object, or is a kustomization with a chart or a remote base.
     """
-    entries = plan.graph.drop_entry_directories(paths)
+    entries = PathSet.from_paths(paths)
     importers = PathSet.from_paths(list_importers(entries, plan.layout, read_text))
 
     def is_imported(obj: KubeObject) -> bool:
@@ -314,7 +314,7 @@ class Inventory:
 
         That target is outside `path`, and is returned too.
         """
-        entry = self.graph.drop_entry_directories([path])
+        entry = PathSet.from_paths([path])
         own = (item for item in self._all_items if entry.contains(item.object.file))
         items = chain(own, self.list_included(path))
         built: set[str] = set()

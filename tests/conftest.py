@@ -18,6 +18,7 @@ from qoslint.config.lookup import find_project
 from qoslint.project import plugin_loader
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
+from qoslint.project.selection import footprint
 from qoslint.project.selection.types import Selection
 from qoslint.renderers.helm import renderers
 from qoslint.renderers.records import HelmRenderer
@@ -104,6 +105,7 @@ def close_directories():
 def close_finished_runs():
     """Collect before each test on macOS, where one module can exceed the limit of 256 files."""
     if len(list(Path("/dev/fd").iterdir())) > _MAX_OPEN_FILES:
+        footprint._summarize.cache_clear()  # Its documents keep their work trees open.
         gc.collect()
 
 

@@ -14,7 +14,7 @@ from typing import TypeVar
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.inventory import build_inclusion_filter
-from qoslint.cluster.assembly.spec import build_kind_filter, list_mutator_kinds
+from qoslint.cluster.assembly.spec import list_mutator_kinds
 from qoslint.cluster.manifests.kinds import CONTEXT_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
 from qoslint.config.loader import Config
@@ -186,9 +186,9 @@ def replace_with_trusted_context(
     # Only an edit of the context itself makes the gate check the change's own version too.
     files = filter(any_context.contains, {*trusted.files, *discovery.files})
     if any(tree.identify(file) != own_tree.identify(file) for file in files):
-        outdated = set(_iter_included(discovery, config, any_context))
+        outdated = set(_iter_included(discovery, config, any_context, kind_filter))
         kept = [item for item in discovery.documents if item not in outdated]
-        restored = map(_detach_document, _iter_included(trusted, config, any_context))
+        restored = map(_detach_document, _iter_included(trusted, config, any_context, kind_filter))
         discovery = discovery._replace(documents=(*kept, *restored))
 
     def replace_context(own: Iterable[_Item], base: Iterable[_Item]) -> tuple[_Item, ...]:
@@ -202,12 +202,13 @@ def replace_with_trusted_context(
     )
 
 
-def _iter_included(discovery: Discovery, config: Config, context: PathSet) -> Iterator[Document]:
+def _iter_included(
+    discovery: Discovery, config: Config, context: PathSet, kind_filter: KindFilter
+) -> Iterator[Document]:
     """Yield the context objects that are built from the paths, but not for a checked cluster."""
     router = ClusterRouter(config.clusters, discovery.plan.graph, discovery.plan.detected_variants)
     is_included = build_inclusion_filter(context.paths, discovery.plan)
     kinds = CONTEXT_KINDS | list_mutator_kinds(config.clusters)
-    kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
     for document in discovery.documents:
         route = document.source.route
         if router.list_specs(route) and not router.is_standalone(route):

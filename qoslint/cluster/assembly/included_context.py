@@ -61,6 +61,8 @@ class IncludedContext:
 
     def apply(self) -> ClusterMembers:
         """Return the members with the objects that apply, and with gaps for the undecided ones."""
+        if not self.named.paths:
+            return self.members
         members, namespace = self.members, self.spec.namespace
         applied: list[InventoryItem] = []
         undecided = {}
@@ -68,8 +70,6 @@ class IncludedContext:
             chosen, undecided[entry] = self._choose_builds(entry)
             members = add_context(members, [item for item in chosen if item.is_relevant], namespace)
             applied += chosen
-        if not undecided:
-            return members
 
         notices = list(members.notices)
         if members.workloads:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import bisect
 import re
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from itertools import chain, groupby
@@ -132,13 +132,11 @@ class InventoryItem:
         return self.interner.intern(self.object.data)
 
 
-def build_inclusion_filter(paths: Collection[str], plan: Plan) -> Callable[[KubeObject], bool]:
+def build_inclusion_filter(paths: Iterable[str], plan: Plan) -> Callable[[KubeObject], bool]:
     """Return a test for the objects that a target outside `paths` builds from them.
 
     Such an object is written under the paths, or in a file that a kustomization there includes.
     """
-    if not paths:
-        return lambda _: False
     entries = PathSet.from_paths(paths)
     included = set(walk_includes(entries.paths, plan.layout.kustomizations))
 

@@ -43,9 +43,9 @@ def iter_failed_context(
 def _iter_under_context(
     cluster: Cluster, discovery: Discovery, read_text: SourceTextLookup
 ) -> Iterator[InvalidDocument]:
-    """Yield the failures under the cluster's context, except of what GitOps deploys to it."""
+    """Yield the failures under the cluster's context, except for what GitOps deploys to it."""
     context = PathSet.from_paths(cluster.context_paths.paths - {"."})
-    if not context.paths:
+    if not (context.paths and discovery.invalid):
         return
     own_inputs: set[str] = set()
     unbuilt = set(list_importers(context, discovery.plan.layout, read_text))

@@ -95,7 +95,7 @@ class FootprintReader:
 
     def _is_included(self, document: Document | SkippedDocument) -> bool:
         """Return whether a build elsewhere takes a document from an entry of context."""
-        if not isinstance(document, Document):
+        if not (self._context_paths.paths and isinstance(document, Document)):
             return False
         is_deployed = is_declared_under(document.source, self._context_paths)
         return is_deployed or any(map(self._inclusion_filter, iter_objects(document)))

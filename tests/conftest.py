@@ -18,7 +18,6 @@ from qoslint.config.lookup import find_project
 from qoslint.project import plugin_loader
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
-from qoslint.project.selection import footprint
 from qoslint.project.selection.types import Selection
 from qoslint.renderers.helm import renderers
 from qoslint.renderers.records import HelmRenderer
@@ -43,7 +42,6 @@ _SCRUBBED_VARIABLES = (
     *("QOSLINT_ALLOW_HOSTS", "QOSLINT_CACHE_DIR", "QOSLINT_CONFINEMENT", "QOSLINT_DEBUG"),
 )
 _CACHE_IDS = itertools.count()
-_MAX_OPEN_FILES = 100
 # Unless these files are named, Git reads them from ~/.config/git.
 _GIT_CONFIG = f"""\
 [core]
@@ -88,25 +86,6 @@ def isolate_git(tmp_path_factory):
         patch.setenv("GIT_CONFIG_NOSYSTEM", "1")
         patch.setenv("GIT_ATTR_NOSYSTEM", "1")
         yield
-
-
-@pytest.fixture(scope="module", autouse=True)
-def close_directories():
-    """Each run keeps a directory open until it is collected, and `select` fails above 1,024."""
-    yield
-    # A full collection after every module would take a third of the time of the tests.
-    gc.collect(generation=1)
-    open_files = list(Path("/dev/fd").iterdir())
-    if len(open_files) > _MAX_OPEN_FILES:
-        gc.collect()
-
-
-@pytest.fixture(autouse=sys.platform == "darwin")
-def close_finished_runs():
-    """Collect before each test on macOS, where one module can exceed the limit of 256 files."""
-    if len(list(Path("/dev/fd").iterdir())) > _MAX_OPEN_FILES:
-        footprint._summarize.cache_clear()  # Its documents keep their work trees open.
-        gc.collect()
 
 
 @pytest.fixture(autouse=True)

@@ -10,7 +10,6 @@ import pytest
 
 from qoslint.cli.rule_examples import fix_example, run_example
 from qoslint.config.rule_pages import RulePage, list_builtin_checks
-from qoslint.config.rules import load_pages
 from qoslint.core.findings import Problem
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import validate_json
@@ -18,9 +17,9 @@ from qoslint.engine.kinds import CHECK_KINDS
 from qoslint.engine.registry import extract_first_sentence
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.source.document import load_yaml
+from tests.rule_pages import PAGES
 
 BUILTIN_PLUGINS = load_builtin_plugins()
-PAGES = list(load_pages(BUILTIN_PLUGINS.rule_packs))
 EXAMPLES = [
     pytest.param(example, id=f"{page.code} {example.title}")
     for page in PAGES

@@ -215,7 +215,7 @@ class ParseWarning(NamedTuple):
     duplicate_key: str | None = None
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(frozen=True, slots=True, eq=False, weakref_slot=True)
 class Document:
     """A parsed document. `line` is the 1-based line of the source where `text` starts."""
 

@@ -40,19 +40,6 @@ class Symlink(NamedTuple):
     target: str
 
 
-class DirectoryHandle:
-    """An open directory that is closed when its last reference is dropped."""
-
-    def __init__(self, path: str, descriptor: int) -> None:
-        """Take ownership of `descriptor`."""
-        self.path = path
-        self.descriptor = descriptor
-
-    def __del__(self) -> None:
-        """Close the descriptor."""
-        os.close(self.descriptor)
-
-
 def _open_directory_under(root: Path, path: str) -> int:
     """Return a descriptor for `path` ("" is `root`), without following symlinks.
 
@@ -350,9 +337,6 @@ class WorkTree:
         Once the root is listed, names are case-sensitive on every file system, as they are for
         GitOps controllers.
         """
-        self._last_directory: DirectoryHandle | None = None
-        """Kept open because consecutive reads are usually in the same directory."""
-
         self._open_mount: Callable[[str], WorkTree | None] = lambda _: None
 
     def with_mounts(self, open_mount: Callable[[str], WorkTree | None]) -> WorkTree:
@@ -539,10 +523,7 @@ class WorkTree:
         source_id, inner = split_mount(path)
         if source_id:
             if mount := self._open_mount(source_id):
-                try:
-                    return mount.read(inner)
-                finally:
-                    mount._last_directory = None  # There can be more mounts than descriptors.
+                return mount.read(inner)
             raise UnreadableFileError(path, SkipReason.UNREADABLE)
         if path in self._edited:
             return self._edited[path]
@@ -596,8 +577,11 @@ class WorkTree:
     def _read_file(self, path: str) -> bytes:
         directory, _, name = path.rpartition("/")
         try:
-            parent = self._get_directory_handle(directory)  # this reference keeps it open
-            descriptor = os.open(name, _FILE_FLAGS, dir_fd=parent.descriptor)
+            parent = self.open_directory(directory)
+            try:
+                descriptor = os.open(name, _FILE_FLAGS, dir_fd=parent)
+            finally:
+                os.close(parent)
         except (OSError, ValueError) as error:
             raise_if_exhausted(error)
             raise UnreadableFileError(path, SkipReason.UNREADABLE) from error
@@ -617,12 +601,6 @@ class WorkTree:
         if len(content) > MAX_FILE_BYTES:
             raise UnreadableFileError(path, SkipReason.TOO_LARGE)
         return content
-
-    def _get_directory_handle(self, path: str) -> DirectoryHandle:
-        directory = self._last_directory
-        if directory is None or directory.path != path:
-            directory = self._last_directory = DirectoryHandle(path, self.open_directory(path))
-        return directory
 
     def _resolve_walk_root(self, path: str) -> WalkRoot:
         absolute = self.root / path

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.cli.test_presets_and_fallbacks import Release, print_value, read_amounts_to_keep
+from tests.cli.releases import Release, print_value, read_amounts_to_keep
 
 MINIMUM = {
     "kind": "LimitRange",

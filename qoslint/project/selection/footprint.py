@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 from functools import cache, cached_property, lru_cache
+from weakref import WeakKeyDictionary
 
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.inventory import build_inclusion_filter
@@ -29,6 +30,7 @@ from qoslint.discovery.targets import Part
 from qoslint.engine.kinds import Extent
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import CHART_NAMESPACES, Footprint, may_overlap
+from qoslint.renderers.parsing import KindFilter
 from qoslint.renderers.summary import ANY, ANY_LINK, TargetSummary
 from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import Document, RenderInfo, Route, SkippedDocument, is_declared_under
@@ -39,8 +41,10 @@ _CHART_LOCAL_KINDS = frozenset({"MutatingWebhookConfiguration"})
 """The cluster-scoped kinds that never leave a standalone chart; see `assembly.standalone`."""
 
 
-# Each step of loading a selection asks about every document.
-_summarize = lru_cache(maxsize=32_768)(summarize_document)
+@lru_cache(maxsize=4)
+def _get_summaries(_: KindFilter) -> WeakKeyDictionary[Document, TargetSummary]:
+    """Return the cache that all steps of loading share. A strong key would keep its run alive."""
+    return WeakKeyDictionary()
 
 
 def collect_context_paths(config: Config) -> PathSet:
@@ -60,6 +64,7 @@ class FootprintReader:
         self._discovery, self._run_spec = discovery, run_spec
         config = run_spec.config
         self._kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
+        self._summaries = _get_summaries(self._kind_filter)
         self._context_paths = collect_context_paths(config)
         self._inclusion_filter = build_inclusion_filter(self._context_paths.paths, discovery.plan)
         self.operator_keywords = config.plugins.kinds.lookup_keywords
@@ -87,11 +92,18 @@ class FootprintReader:
     def read_effect(self, document: Document | SkippedDocument) -> Footprint:
         """Return the footprint of a change to a document, which can reach other clusters."""
         footprint, route = self.read_document(document), document.source.route
-        summary = _summarize(document, self._kind_filter)
+        summary = self._summarize(document)
         is_context = self._context_paths.contains(route.file) or self._is_included(document)
         if is_context or self.may_apply_anywhere(summary, route):
             return replace(footprint, clusters=frozenset([ANY]))
         return replace(footprint, clusters=footprint.clusters | self.find_related_names(route))
+
+    def _summarize(self, document: Document | SkippedDocument) -> TargetSummary:
+        if isinstance(document, SkippedDocument):
+            return summarize_document(document, self._kind_filter)
+        if (summary := self._summaries.get(document)) is None:
+            summary = self._summaries[document] = summarize_document(document, self._kind_filter)
+        return summary
 
     def _is_included(self, document: Document | SkippedDocument) -> bool:
         """Return whether a build elsewhere takes a document from an entry of context."""
@@ -134,7 +146,7 @@ class FootprintReader:
 
     def _build_for_document(self, document: Document | SkippedDocument) -> Footprint:
         source = document.source
-        return self._build(_summarize(document, self._kind_filter), source.route, source.rendered)
+        return self._build(self._summarize(document), source.route, source.rendered)
 
     def _add_totals(self, footprint: Footprint) -> Footprint:
         totaled = self._totaled_namespaces
@@ -160,16 +172,16 @@ class FootprintReader:
 
     def reads(self, extent: Extent, documents: Iterable[Document]) -> bool:
         """Return whether a rule reads exactly this extent, given these documents."""
-        summaries = {_summarize(document, self._kind_filter) for document in documents}
+        summaries = {self._summarize(document) for document in documents}
         return self._run_spec.reads(extent, summaries)
 
     def has_any_kind(self, document: Document, kinds: Iterable[str]) -> bool:
         """Return whether a document may have an object of one of the kinds."""
-        return _summarize(document, self._kind_filter).has_any_kind(kinds)
+        return self._summarize(document).has_any_kind(kinds)
 
     def is_context(self, document: Document) -> bool:
         """Return whether a document can change the admission of other objects' pods."""
-        summary = _summarize(document, self._kind_filter)
+        summary = self._summarize(document)
         is_scope = summary.has_any_kind((*SCOPE_KINDS, "Namespace"))
         has_operator_settings = bool(summary.keywords & self.operator_keywords)
         return is_scope or has_operator_settings or self._is_wide(summary, self._wide_kinds)
@@ -195,7 +207,7 @@ class FootprintReader:
     @cached_property
     def extent(self) -> Extent:
         """How much the run reads, given the documents that are loaded."""
-        summaries = {_summarize(item, self._kind_filter) for item in self._discovery.documents}
+        summaries = {self._summarize(item) for item in self._discovery.documents}
         return self._run_spec.find_extent(summaries)
 
     @cached_property
@@ -212,7 +224,7 @@ class FootprintReader:
                 summaries.add(part.summary)
         for document in self._discovery.documents:
             if not self._is_standalone_chart(document.source.route, document.source.rendered):
-                summaries.add(_summarize(document, self._kind_filter))
+                summaries.add(self._summarize(document))
         return not run_spec.reads(Extent.NAMESPACE, summaries)
 
     def _is_standalone_chart(self, route: Route, target: RenderTarget | RenderInfo | None) -> bool:

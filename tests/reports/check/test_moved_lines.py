@@ -6,8 +6,8 @@ import pytest
 
 from qoslint.config.rule_pages import AFTER_DIR, BEFORE_DIR
 from tests.builders import deployment
+from tests.rule_pages import PAGES
 from tests.scenarios.conftest import history  # noqa: F401
-from tests.test_rule_examples import PAGES
 
 pytestmark = pytest.mark.slow
 

@@ -242,6 +242,14 @@ class Plan:
         """The routes of the local targets that failed, whose objects are missing."""
         return frozenset(target.route for target in self.unrendered if not target.is_remote)
 
+    @cached_property
+    def multi_cluster_entry_points(self) -> set[str]:
+        """The files of the entry points that deploy to several clusters."""
+        clusters: dict[str, set[str]] = {}
+        for route in {target.route for target in self.targets if target.declared_by}:
+            clusters.setdefault(route.file, set()).update(self.graph.find_clusters(route))
+        return {file for file, names in clusters.items() if len(names) > 1}
+
     @property
     def command_inputs(self) -> set[str]:
         """The inputs of the commands that failed or did not run."""

@@ -184,19 +184,32 @@ class ProjectState:
         router, plan, tree = self.selector.router, self.discovery.plan, self.loader.tree
         items = [i for i in self.inventory.items if i.workloads or is_scope_object(i.object)]
         items = [item for item in items if self.selector.has_document(item.object.document)]
-        unmet = find_unmet_paths([item.object for item in items], plan, router)
-        unassigned = self._unassigned
-        if self.selection.change:  # A change is also told about a LimitRange, quota or class.
-            items = [item for item in items if self.selector.has_route(item.route)]
-            objects = find_unassigned_objects(items, self.all_clusters)
-            unassigned = [obj for obj in objects if not router.list_specs(obj.route)]
+        unmet = find_unmet_paths([item.object for item in items], plan, router, self.all_clusters)
+        objects = find_unassigned_objects(items, self.all_clusters) if router.declared else []
+        objects = [obj for obj in objects if self.selector.has_route(obj.route)]
+        unassigned = [obj for obj in objects if not router.list_specs(obj.route)]
+        if not self.selection.change:  # A change is told about any LimitRange, quota or class.
+            unassigned = [*self._unassigned, *filter(self._may_limit_checked_pod, unassigned)]
         explained = set(chain(*unmet.values()))
         for gap in unmet:
             if self.selector.has_cluster(gap.arguments["cluster"]) or self.selector.has_cluster(""):
                 yield gap
         yield from iter_unassigned_gaps(
-            (obj for obj in unassigned if obj not in explained), plan, tree
+            (obj for obj in unassigned if obj not in explained), plan, tree, router
         )
+
+    def _may_limit_checked_pod(self, obj: KubeObject) -> bool:
+        """Return whether a selected pod's namespace lacks this LimitRange or quota, by name."""
+        if obj.kind not in ("LimitRange", "ResourceQuota"):
+            return False
+        for item in self.all_clusters:
+            namespace = item.cluster.resolve_namespace(obj)
+            scope = item.cluster.get_scope(namespace)
+            names = {(other.kind, other.name) for other in (*scope.limit_ranges, *scope.quotas)}
+            pods = (i.workload.object.document for i in item.workloads if i.namespace == namespace)
+            if (obj.kind, obj.name) not in names and any(map(self.selector.has_document, pods)):
+                return True
+        return False
 
     @cached_property
     def gaps(self) -> tuple[Gap, ...]:

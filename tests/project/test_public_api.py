@@ -1,8 +1,10 @@
 """`qoslint.load`, `qoslint.compare` and the documented example."""
 
 import doctest
+import gc
 import subprocess
 import sys
+import weakref
 from pathlib import Path
 
 import pytest
@@ -35,6 +37,26 @@ def test_import_loads_no_submodules():
 def test_all_exports_resolve():
     assert [getattr(qoslint, name).__name__ for name in qoslint.__all__] == qoslint.__all__
     assert not hasattr(qoslint, "missing")
+
+
+def test_finished_runs_keep_no_files_open(repository):
+    root = repository.write({"web/pod.yaml": POD, "db/pod.yaml": POD}).commit().root
+    qoslint.load(root / "web").check()
+    before = len(list(Path("/dev/fd").iterdir()))
+    projects = [qoslint.load(root / "web") for _ in range(10)]
+    for project in projects:
+        project.check()
+    assert len(list(Path("/dev/fd").iterdir())) <= before
+
+
+def test_documents_of_an_earlier_run_are_released(repository):
+    # These displace the earlier run's documents from the small caches.
+    pods = "---\n".join(POD.replace("web", f"web-{number}") for number in range(40))
+    root = repository.write({"web/pods.yaml": pods, "db/pod.yaml": POD}).commit().root
+    document = weakref.ref(qoslint.load(root / "web").state.selected.documents[0])
+    qoslint.load(root / "web").check()
+    gc.collect()
+    assert document() is None
 
 
 def test_project_reads_manifests_once(repository):

@@ -15,9 +15,9 @@ from __future__ import annotations
 import posixpath
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cache
+from functools import cache, cached_property
 
-from qoslint.cluster.assembly.included_context import IncludedContext
+from qoslint.cluster.assembly.included_context import IncludedContext, get_affected_namespace
 from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
 from qoslint.cluster.assembly.members import (
     ClusterMembers,
@@ -30,6 +30,7 @@ from qoslint.cluster.assembly.names import STANDALONE, MadeUpName, is_standalone
 from qoslint.cluster.assembly.scopes import is_scope_object
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.assembly.standalone import StandaloneTargets
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.errors import format_suggestion
 from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.text import join_truncated
@@ -217,6 +218,25 @@ class ClusterRouter:
         has_moved = route.listed.path and self._find_listed(route)
         return self._graph.find_clusters(route) if has_moved else frozenset()
 
+    @cached_property
+    def homes(self) -> Mapping[str, Sequence[str]]:
+        """The clusters of the graph whose context each configured cluster inherits, nearest first.
+
+        That is the only cluster of its listed directories and, for an environment, the hub. Unlike
+        the loaded objects, the graph is the same for a change and for a full run.
+        """
+        graph = self._graph
+        sources: dict[str, set[str]] = defaultdict(set)
+        for route in graph.listed_routes:
+            for name in self._find_listed(route):
+                sources[name] |= graph.find_clusters(route)
+        homes = {}
+        for name, clusters in sources.items():
+            shared = {graph.hub} if clusters & graph.environments else set()
+            if len(own := clusters - shared) == 1:
+                homes[name] = [*own, *shared]
+        return homes
+
     def _is_environment_of(self, spec: ClusterSpec, route: Route) -> bool:
         """Return whether a cluster gets this render, of a chart that may have several."""
         if route.variant and (posixpath.dirname(route.file) or ".") in spec.charts:
@@ -279,7 +299,10 @@ def assign_members(
         context = (*list_configured_context(spec, inventory), *extra)
         members = add_context(members, context, spec.namespace)
         named = PathSet.from_paths({*spec.context, *context_paths} - {"."})
-        yield spec, IncludedContext(members, spec, named, inventory, router.is_configured).apply()
+        members = IncludedContext(members, spec, named, inventory, router.is_configured).apply()
+        for home in router.homes.get(members.name, ()):
+            members = _inherit_context(members, spec, home, named, inventory, router)
+        yield spec, members
 
     names = [members.name for _, members in groups]
     for name, spec in router.declared.items():
@@ -290,6 +313,40 @@ def assign_members(
             notices = (Gap(GapCause.EMPTY_CLUSTER, f"cluster {name}", message=message),)
             evidence = ClusterEvidence("configuration", _CONFIGURATION)
             yield spec, ClusterMembers(spec.name, (), (), notices=notices, evidence=evidence)
+
+
+def _inherit_context(
+    members: ClusterMembers,
+    spec: ClusterSpec,
+    home: str,
+    named: PathSet,
+    inventory: Inventory,
+    router: ClusterRouter,
+) -> ClusterMembers:
+    """Add the unlisted context of `home`, unless the members or `named` context define it."""
+
+    def is_overridden(obj: KubeObject) -> bool:
+        identity = obj.kind, get_affected_namespace(obj)
+        return any(
+            members.is_shared(other) or (other.is_under(named) and not members.is_withheld(other))
+            for other in inventory.by_name[obj.name]
+            if (other.kind, get_affected_namespace(other)) == identity
+        )
+
+    def is_inherited(obj: KubeObject) -> bool:
+        # A budget may also select pods that stay behind, so its total would be wrong.
+        is_budget = obj.kind == "PodDisruptionBudget"
+        return home in router.find_detected(obj.route) and not (is_budget or is_overridden(obj))
+
+    items = [item for item in inventory.items if home in router.find_detected(item.route)]
+    # Without `paths` there is no order, so none of several conflicting definitions wins.
+    left = collect_members(spec._replace(paths=()), [item for item in items if item.is_supporting])
+    members = add_context(members, left.supporting, spec.namespace)
+    return members._replace(
+        possible=tuple(dict.fromkeys((*members.possible, *left.possible))),
+        placements=(*members.placements, Placement("detected", home)),
+        is_shared=lambda obj: members.is_shared(obj) or is_inherited(obj),
+    )
 
 
 def _list_option_context(paths: Iterable[str], inventory: Inventory) -> list[InventoryItem]:
@@ -328,7 +385,7 @@ def _collect_by_paths(
         ]
         members = _place(collect_members(spec, checked), router, Placement("configured", spec.name))
         text = f"configured paths {join_truncated(spec.paths)}"
-        # What a listed directory leaves behind in its detected cluster may still apply to it.
+        # What a listed directory leaves behind may apply to it, even if it is not inherited.
         former = {name for item in checked for name in router.find_former_clusters(item.route)}
         siblings = (obj for obj in scope_objects if former & router.find_detected(obj.route))
         return members._replace(

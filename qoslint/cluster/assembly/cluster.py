@@ -315,6 +315,11 @@ class Cluster:
         objects = chain(*self._index.shared.values(), *self._index.local.values())
         return self._load_scope(tuple(objects), None).invalid
 
+    def find_valid_context(self) -> set[KubeObject]:
+        """Return the LimitRanges, quotas and classes that are context, except rejected ones."""
+        rejected = {item.object for item in self.find_invalid_objects() if not item.unresolved}
+        return {item.object for item in self._context if is_scope_object(item.object)} - rejected
+
     def _load_scope(
         self,
         extra: tuple[KubeObject, ...],

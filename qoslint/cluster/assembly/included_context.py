@@ -24,6 +24,7 @@ from qoslint.cluster.assembly.spec import (
     list_context_kinds,
     list_mutator_kinds,
 )
+from qoslint.cluster.assembly.standalone import is_namespace_name
 from qoslint.cluster.manifests.autoscalers import SCALER_KINDS
 from qoslint.cluster.manifests.kinds import SCOPE_KINDS
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey
@@ -264,22 +265,30 @@ def _choose_environment(
     groups = group_by(items, lambda i: inventory.graph.variants.find(Route(i.object.origin_file)))
     if len(groups.keys() - {""}) <= 1:
         return items, []
-    own, others = [], []
+    common, own, others = groups.get("", []), [], []
     for variant in filter(None, groups):
         is_named = split_variant(variant) == split_variant(members.name)
         if is_named or any(members.contains(item.route) for item in groups[variant]):
             own += groups[variant]
-        else:
-            others += groups[variant]
-    return [*groups.get("", ()), *own], [] if own else others
+            continue
+        for item in groups[variant]:
+            stays_in_namespace = item.is_namespace or get_affected_namespace(item.object)
+            if stays_in_namespace and is_namespace_name(variant, item.object):
+                common.append(item)
+            else:
+                others.append(item)
+    return [*common, *own], [] if own else others
 
 
 def _identify_place(item: InventoryItem) -> tuple[str, str | None]:
-    """Return an object's file, and its namespace if it has no effect on other namespaces."""
-    obj = item.object
+    return item.object.origin_file, get_affected_namespace(item.object)
+
+
+def get_affected_namespace(obj: KubeObject) -> str | None:
+    """Return an object's namespace, or None for a DaemonSet or a policy for all namespaces."""
     # Kustomize also gives a namespace to cluster-scoped custom resources.
     is_policy = (obj.group, obj.kind) in POLICY_KINDS and obj.kind not in NAMESPACED_POLICIES
-    return obj.origin_file, None if is_policy or obj.kind == "DaemonSet" else obj.namespace
+    return None if is_policy or obj.kind == "DaemonSet" else obj.namespace
 
 
 def _identify_effect(item: InventoryItem) -> object:

@@ -153,11 +153,8 @@ class StandaloneTargets:
         if not self._is_standalone(obj.route) or not self._can_leave_target(obj):
             return False
         own_variant = self._find_variant(obj)
-        # In namespaces/prod/limits.yaml, for the namespace shop-prod, the path repeats the
-        # namespace. It says nothing about the cluster.
-        is_namespace_name = f"-{own_variant}-" in f"-{_get_namespace(obj)}-"
         is_same = not own_variant or split_variant(own_variant) == split_variant(variant)
-        return is_same or (not variant and is_namespace_name)
+        return is_same or (not variant and is_namespace_name(own_variant, obj))
 
     def _can_leave_target(self, obj: KubeObject) -> bool:
         rendered = obj.document.source.rendered
@@ -172,6 +169,11 @@ class StandaloneTargets:
 def lacks_namespace(obj: KubeObject) -> bool:
     """Return whether the namespace of a supporting object is chosen when it is applied."""
     return obj.namespace is None and is_namespaced(obj.kind)
+
+
+def is_namespace_name(variant: str, obj: KubeObject) -> bool:
+    """Return whether a variant only repeats an object's namespace, as prod does for shop-prod."""
+    return f"-{variant}-" in f"-{_get_namespace(obj)}-"
 
 
 def _get_namespace(obj: KubeObject) -> str:

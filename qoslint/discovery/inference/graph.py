@@ -74,6 +74,8 @@ class DeploymentGraph(NamedTuple):
     """The entry points that a guess takes for unused, each with the reason."""
     deployments: Mapping[str, Collection[Route]] = MappingProxyType({})
     """For each directory that deployers name, the ends of their routes."""
+    listed_routes: frozenset[Route] = frozenset()
+    """The routes that enter a cluster's `paths` from an entry point outside all `paths`."""
 
     def find_clusters(self, route: Route) -> frozenset[str]:
         """Return the names of the clusters that a route ends in."""
@@ -162,7 +164,8 @@ def build_graph(
             candidates[entry] = group
     active, left_out = select_entry_points(candidates, parents, variants)
 
-    graph = DeploymentGraph(variants=variants, deployments=deployments)
+    listed = frozenset(target.route for target in targets if target.listed.path)
+    graph = DeploymentGraph(variants=variants, deployments=deployments, listed_routes=listed)
     if any(map(_is_local_deployment, chain.from_iterable(active.values()))):
         aliases = _index_servers(registered)
         graph = graph._replace(aliases=aliases, hub=aliases.get(IN_CLUSTER, IN_CLUSTER))

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache
 
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
@@ -24,10 +25,15 @@ from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import SkipReason, WorkTree
 
 _ADD_CLUSTER = "In .qoslint.yaml, add `{clusters}` to the list under `clusters`."
+_ADD_EACH_CLUSTER = (
+    "Several clusters are deployed from {names}, and each of them needs its own entry. In "
+    ".qoslint.yaml, add `{clusters}` to the list under `clusters`. If a cluster is already there "
+    "under another name, set its `destination` to the name shown here instead."
+)
 
 
 def iter_unassigned_gaps(
-    objects: Iterable[KubeObject], plan: Plan, tree: WorkTree
+    objects: Iterable[KubeObject], plan: Plan, tree: WorkTree, router: ClusterRouter
 ) -> Iterator[Gap]:
     """Yield a gap for each file or target that has some of the objects, which no cluster gets."""
     for key, group in group_by(objects, lambda obj: name_target(obj.document)).items():
@@ -36,18 +42,22 @@ def iter_unassigned_gaps(
         if target is None:
             yield gap
         elif target.deployer or target.is_configured:
-            yield replace(_build_target_gap(target), digest=_digest_objects(group))
+            yield replace(_build_target_gap(target, plan, router), digest=_digest_objects(group))
         else:
             yield replace(gap, digest=_digest_objects(group))
 
 
-def _build_target_gap(target: RenderTarget) -> Gap:
+def _build_target_gap(target: RenderTarget, plan: Plan, router: ClusterRouter) -> Gap:
     gap = Gap(GapCause.UNLISTED_TARGET, target.name, target.declared_at.file)
     if target.variant and not target.deployer:
         return replace(gap, remedy=_ADD_CLUSTER, arguments={"clusters": target.variant})
     if target.deployer and not is_mounted(target.directory):
         gap = replace(gap, message=f"it deploys {target.directory or '.'}")
-    return replace(gap, arguments={"names": target.file})
+    arguments = {"names": target.file}
+    missing = router.find_detected(target.route) - router.declared.keys()
+    if missing and target.file in plan.multi_cluster_entry_points:
+        gap, arguments["clusters"] = replace(gap, remedy=_ADD_EACH_CLUSTER), min(missing)
+    return replace(gap, arguments=arguments)
 
 
 def _digest_objects(objects: Iterable[KubeObject]) -> str:
@@ -55,12 +65,20 @@ def _digest_objects(objects: Iterable[KubeObject]) -> str:
 
 
 def find_unmet_paths(
-    objects: Sequence[KubeObject], plan: Plan, router: ClusterRouter
+    objects: Sequence[KubeObject],
+    plan: Plan,
+    router: ClusterRouter,
+    clusters: Iterable[EvaluatedCluster],
 ) -> dict[Gap, list[KubeObject]]:
     """Return a gap for each entry of `paths` with the objects under it that its cluster lacks."""
     if not router.declared:
         return {}
     lacking: dict[tuple[str, str], list[KubeObject]] = {}
+    applied = {
+        (item.cluster.name, obj.origin_file, obj.kind, obj.name)
+        for item in clusters
+        for obj in item.cluster.find_valid_context()
+    }
 
     @cache
     def list_used_paths(cluster: str) -> set[str]:
@@ -75,16 +93,18 @@ def find_unmet_paths(
             spec.name for spec, _ in router.iter_entries(obj.file)
         )
         for spec, path in router.iter_entries(file):
+            if (spec.name, obj.origin_file, obj.kind, obj.name) in applied:
+                continue
             # A directory that the cluster uses may also have the overlays of other clusters.
             is_foreign = any(other.declared for other in router.list_specs(obj.route))
             needed = path if is_foreign else file
             if spec.name not in decided and needed not in list_used_paths(spec.name):
                 lacking.setdefault((spec.name, needed), []).append(obj)
-    return {_build_path_gap(*key, group, router): group for key, group in lacking.items()}
+    return {_build_path_gap(*key, group, plan, router): group for key, group in lacking.items()}
 
 
 def _build_path_gap(
-    cluster: str, path: str, objects: Sequence[KubeObject], router: ClusterRouter
+    cluster: str, path: str, objects: Sequence[KubeObject], plan: Plan, router: ClusterRouter
 ) -> Gap:
     routes = {obj.route for obj in objects}
     homes = {
@@ -100,6 +120,8 @@ def _build_path_gap(
         "overlay, or the file of a root Application or Flux Kustomization. If nothing does, take "
         "it out of those `paths`."
     )
+    if any(route.file in plan.multi_cluster_entry_points for route in routes):
+        remedy += " If that file deploys to several clusters, each of them needs its own entry."
     if len(choices) > 1:
         settings = join_with_or([f"`destination: {home}`" for home in choices])
         remedy = f"To say which cluster {cluster} is, add {settings} to its entry in .qoslint.yaml."

@@ -133,11 +133,14 @@ class FootprintReader:
             return frozenset(map(router.name_variant, related))
         if former := router.find_former_clusters(route):
             return frozenset(map(router.name_cluster, former | graph.environments))
-        # The hub shares context with its environments.
         detected = router.find_detected(route)
+        names = {name for name, homes in router.homes.items() if detected.intersection(homes)}
+        # The hub shares context with its environments.
         if graph.hub in detected:
-            return frozenset(map(router.name_cluster, graph.environments))
-        return frozenset([router.name_cluster(graph.hub)] if detected & graph.environments else ())
+            names.update(map(router.name_cluster, graph.environments))
+        elif detected & graph.environments:
+            names.add(router.name_cluster(graph.hub))
+        return frozenset(names)
 
     @cached_property
     def _variants(self) -> set[str]:

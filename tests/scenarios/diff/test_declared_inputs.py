@@ -83,6 +83,7 @@ CONTEXT_CHART = {
     "platform/templates/limits.yaml": LIMITS,
 }
 ENVIRONMENTS = {
+    "platform/limits.yaml": "",
     "limits/production/limits.yaml": LIMITS,
     "limits/staging/limits.yaml": LIMITS.replace("1Gi", "4Gi"),
     "argo/apps.yaml": app("a", "limits/production") + app("b", "limits/staging"),
@@ -207,7 +208,9 @@ ROWS = {
         ERROR,
     ),
     "context with another suffix": Row(
-        PLAIN | {"live.txt": LIMITS}, configure("paths: [web], context: [live.txt]"), NO_CONTEXT
+        PLAIN | {"live.txt": LIMITS, "platform/limits.yaml": ""},
+        configure("paths: [web], context: [live.txt]"),
+        NO_CONTEXT,
     ),
     "environment of a destination": Row(
         CHART | {"argo/apps.yaml": app("platform", "platform", "name: eu")},
@@ -266,6 +269,54 @@ for name, layout in LAYOUTS.items():
         layout, UNLISTED, NO_CLUSTER_FOR_TARGET if "with" in name else NO_CLUSTER
     )
 
+ONLY_WEB = configure("paths: [web]")
+CLASS = "{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: high}, value: 9}"
+DATABASE = {"db/pod.yaml": POD.replace("web", "db").replace("MEMORY", FITS)}
+ARGO_PLATFORM = {"argo/platform.yaml": app("platform", "platform")}
+FLUX_PLATFORM = {"flux/platform.yaml": flux("platform", "platform")}
+WITH_PLATFORM = PLAIN | ARGO | ARGO_PLATFORM
+LENIENT = LIMITS.replace("1Gi", "4Gi")
+each_selection = pytest.mark.parametrize("options", [[], ["--staged"], ["--cluster=prod"]])
+
+
+def require_class(files):
+    """Make the pod need a PriorityClass, which is beside the LimitRange."""
+    spec = "  priorityClassName: high\n  containers:"
+    edited = {name: text.replace("  containers:", spec) for name, text in files.items()}
+    return edited | {"platform/class.yaml": CLASS}
+
+
+INHERITING = {
+    "plain with Argo CD": (WITH_PLATFORM, ONLY_WEB),
+    "chart with Argo CD": (CHART | ARGO | ARGO_PLATFORM, ONLY_WEB),
+    "overlay with Flux": (OVERLAY | FLUX | FLUX_PLATFORM, ONLY_WEB),
+    "release with Flux": (CHART | FLUX_RELEASE | FLUX_PLATFORM, configure("paths: [releases]")),
+    "app of apps": (WITH_PLATFORM | {"root.yaml": app("root", "argo")}, ONLY_WEB),
+    "entry without paths": (WITH_PLATFORM, configure("paths: [web]", "{name: standalone}")),
+    "remote cluster": (
+        PLAIN | {"apps.yaml": app("web", "web", "name: eu") + app("a", "platform", "name: eu")},
+        ONLY_WEB,
+    ),
+    "hub of an environment": (
+        PLAIN
+        | DATABASE
+        | ARGO_PLATFORM
+        | {"argo/production/a.yaml": app("web", "web"), "argo/staging/a.yaml": app("db", "db")},
+        configure("paths: [web]", "{name: lab, paths: [db]}"),
+    ),
+    "platform of two clusters": (
+        PLAIN
+        | {
+            "clusters/eu/apps.yaml": flux("web", "web") + flux("platform", "platform"),
+            "clusters/us/apps.yaml": flux("platform", "platform"),
+        },
+        LISTED,
+    ),
+}
+for name, (layout, config) in INHERITING.items():
+    ROWS[f"{name}, inherited class"] = Row(require_class(layout), config, ERROR)
+CHECKED_ROWS = {name: row for name, row in ROWS.items() if row.outcome == ERROR}
+
 
 @pytest.fixture(autouse=True)
 def add_origin(history):
@@ -315,6 +366,29 @@ def test_rejected_pod_is_reported(history, row):
     assert list_outcomes(history, *full_options) == {row.outcome}
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("row", CHECKED_ROWS.values(), ids=CHECKED_ROWS)
+def test_correct_edit_passes(history, row):
+    history.commit(build_files(row.files, row.config, FITS))
+    stage(history, build_files(row.files, row.config, "600Mi"))
+    assert history.status("check", "--staged", "--require-complete", *row.options) == 0
+    full_options = [option for option in row.options if not option.startswith("--config-from")]
+    assert list_outcomes(history, *full_options) == set()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("files", "config"), INHERITING.values(), ids=INHERITING)
+def test_edit_of_inherited_context_reaches_the_pods(history, files, config):
+    files = build_files(require_class(files), config, FITS)
+    history.commit(files)
+    for maximum, outcomes in [("4Gi", set()), ("256Mi", {ERROR})]:
+        stage(history, {"platform/limits.yaml": LIMITS.replace("1Gi", maximum)})
+        assert list_outcomes(history, "--staged") == list_outcomes(history) == outcomes
+    stage(history, files | {"platform/class.yaml": CLASS.replace("high", "low")})
+    assert list_outcomes(history, "--staged") == {"QOS010"}
+    assert list_outcomes(history) == {"QOS301"}
+
+
 def test_other_directories_of_the_deployer_do_not_join(history):
     files = {
         "argo/apps.yaml": app("web", "web") + app("db", "db"),
@@ -356,11 +430,11 @@ def test_listed_chart_gets_the_version_of_its_cluster(history):
     assert list_pods(history) == ["old: shop/web"]
 
 
-@pytest.mark.parametrize("options", [[], ["--staged"], ["--cluster=prod"]])
-def test_limit_range_of_another_directory_may_apply(history, options):
-    files = PLAIN | {"argo/apps.yaml": app("web", "web") + app("platform", "platform")}
-    history.commit(build_files(files, configure("paths: [web]"), FITS))
-    stage(history, build_files(files, configure("paths: [web]")))
+@each_selection
+def test_limit_range_only_may_apply_to_directories_of_two_clusters(history, options):
+    files = WITH_PLATFORM | DATABASE | {"argo/db.yaml": app("db", "db", "name: eu")}
+    history.commit(build_files(files, configure("paths: [web, db]"), FITS))
+    stage(history, build_files(files, configure("paths: [web, db]")))
     assert [item["rule"] for item in check(history, *options)["findings"]] == ["QOS216"]
     assert find_setting(history, "context:") == "context: [platform/limits.yaml]"
 
@@ -727,3 +801,79 @@ def test_change_is_told_about_context_that_already_fails(history, files, outcome
     assert history.status("check", "--staged") == 0
     assert history.status("check", "--staged", "--require-complete") == len(outcomes)
     assert list_context_outcomes(history) == set()  # A full run reports the failure itself.
+
+
+@each_selection
+@pytest.mark.parametrize(
+    ("kind", "outcomes"), [("LimitRange", {ERROR}), ("policy", {ERROR}), ("workload", set())]
+)
+def test_listed_directory_inherits_context_but_no_workload(history, kind, outcomes, options):
+    enlarge_pod(history, ARGO | ARGO_PLATFORM | {CONTEXT_FILE: KINDS[kind].strict}, ONLY_WEB)
+    assert list_context_outcomes(history, *options) == outcomes
+
+
+@pytest.mark.parametrize("kind", ["LimitRange", "policy"])
+@pytest.mark.parametrize("settings", ["paths: [web, own]", "paths: [web], context: [own]"])
+def test_stated_object_replaces_the_inherited_one(history, kind, settings):
+    inherited = KINDS[kind].strict.replace("generated", "other")
+    files = WITH_PLATFORM | {CONTEXT_FILE: inherited, "own/limits.yaml": KINDS[kind].lenient}
+    history.commit(build_files(files, configure(settings)))
+    assert list_outcomes(history) == set()
+
+
+def test_conflicting_definitions_are_not_inherited(history):
+    files = {"argo/other.yaml": app("other", "other"), "other/limits.yaml": LENIENT}
+    history.commit(build_files(WITH_PLATFORM | files, ONLY_WEB))
+    assert [item["rule"] for item in check(history)["findings"]] == ["QOS216"]
+
+
+@pytest.mark.parametrize("path", ["web", "remote", "argo/remote.yaml"])
+def test_remote_cluster_inherits_nothing_from_the_hub(history, path):
+    files = {"argo/remote.yaml": app("a", "remote"), "remote/a.yaml": app("web", "web", "name: eu")}
+    history.commit(build_files(PLAIN | ARGO_PLATFORM | files, configure(f"paths: [{path}]")))
+    assert list_pods(history) == ["prod: shop/web"]
+    assert ERROR not in list_outcomes(history)
+
+
+def test_invalid_limit_range_is_listed_instead_of_inherited(history):
+    history.commit(build_files(WITH_PLATFORM, ONLY_WEB, FITS))
+    stage(history, {CONTEXT_FILE: LIMITS.replace("max:", "min: {memory: 2Gi}, max:")})
+    assert list_outcomes(history, "--staged") == list_outcomes(history) == {NO_CLUSTER_FOR_TARGET}
+
+
+@pytest.mark.parametrize(
+    ("text", "outcomes"),
+    [
+        (LIMITS, {NO_CLUSTER}),
+        (QUOTA, {NO_CLUSTER}),
+        (LIMITS.replace("shop", "tools"), set()),
+        (CLASS, set()),
+    ],
+    ids=["LimitRange", "quota", "other namespace", "class"],
+)
+def test_full_run_lists_limits_that_no_cluster_gets(history, text, outcomes):
+    history.commit(build_files(PLAIN | {CONTEXT_FILE: text}, ONLY_WEB))
+    assert list_outcomes(history) == list_outcomes(history, "--cluster=standalone") == outcomes
+    assert check(history)["findings"] == []
+
+
+@pytest.mark.parametrize(("namespace", "outcome"), [("shop-%s", ERROR), ("shop", NO_CONTEXT)])
+def test_files_that_are_named_after_their_namespaces_are_not_rivals(history, namespace, outcome):
+    files = ARGO_PLATFORM | {CONTEXT_FILE: ""}
+    for stage_name in ("dev", "prod"):
+        name = namespace.replace("%s", stage_name)
+        files[f"platform/shop-{stage_name}.yaml"] = LIMITS.replace("shop", name)
+        files[f"web/in{stage_name}.yaml"] = POD.replace("shop", name)
+    history.commit(build_files(files, BASE_AS_CONTEXT.replace("prod", "main")))
+    assert list_outcomes(history) == {outcome}
+
+
+def test_printed_entries_keep_the_clusters_of_an_entry_point_apart(history):
+    history.commit(build_files(PLAIN | TWO_CLUSTERS, UNLISTED))
+    history.commit({CONFIG: configure("paths: [platform]", find_setting(history, "{name:"))})
+    assert list_pods(history) == ["eu: shop/web", "us: shop/web"]
+
+
+def test_entry_point_for_one_cluster_can_be_added_to_paths(history):
+    history.commit(build_files(PLAIN | {"apps.yaml": app("web", "web", "name: eu")}, UNLISTED))
+    assert "Add apps.yaml to a cluster's `paths`" in history.run("check").stdout

@@ -14,7 +14,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, restr
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import compute_coverage, find_unassigned_objects
 from qoslint.cluster.assembly.cluster import report_missing_namespaces
-from qoslint.cluster.assembly.inventory import Inventory
+from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
 from qoslint.cluster.assembly.scopes import is_scope_object
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
@@ -185,11 +185,7 @@ class ProjectState:
         items = [i for i in self.inventory.items if i.workloads or is_scope_object(i.object)]
         items = [item for item in items if self.selector.has_document(item.object.document)]
         unmet = find_unmet_paths([item.object for item in items], plan, router, self.all_clusters)
-        objects = find_unassigned_objects(items, self.all_clusters) if router.declared else []
-        objects = [obj for obj in objects if self.selector.has_route(obj.route)]
-        unassigned = [obj for obj in objects if not router.list_specs(obj.route)]
-        if not self.selection.change:  # A change is told about any LimitRange, quota or class.
-            unassigned = [*self._unassigned, *filter(self._may_limit_checked_pod, unassigned)]
+        unassigned = self._list_left_out([i for i in items if self.selector.has_route(i.route)])
         explained = set(chain(*unmet.values()))
         for gap in unmet:
             if self.selector.has_cluster(gap.arguments["cluster"]) or self.selector.has_cluster(""):
@@ -197,6 +193,19 @@ class ProjectState:
         yield from iter_unassigned_gaps(
             (obj for obj in unassigned if obj not in explained), plan, tree, router
         )
+
+    def _list_left_out(self, items: list[InventoryItem]) -> list[KubeObject]:
+        """Return the workloads, LimitRanges, quotas and classes to report as in no cluster."""
+        router, clusters = self.selector.router, self.all_clusters
+        objects = find_unassigned_objects(items, clusters) if router.declared else []
+        objects = [obj for obj in objects if not router.list_specs(obj.route)]
+        applied = set(chain(*(item.cluster.find_valid_context() for item in clusters)))
+        if not self.selection.change:
+            unused = (obj for obj in objects if obj not in applied)
+            return [*self._unassigned, *filter(self._may_limit_checked_pod, unused)]
+        # An edit to an inherited object also affects the unchecked pods of its detected cluster.
+        unchecked = {router.find_names(obj.route) for obj in objects if not is_scope_object(obj)}
+        return [i for i in objects if i not in applied or router.find_names(i.route) in unchecked]
 
     def _may_limit_checked_pod(self, obj: KubeObject) -> bool:
         """Return whether a selected pod's namespace lacks this LimitRange or quota, by name."""

@@ -84,7 +84,6 @@ def find_unassigned_objects(
     if not remaining:
         return []  # The usual case, which need not compare contents.
 
-    evaluated.update(*(cluster.cluster.find_valid_context() for cluster in clusters))
     context = PathSet.from_paths(context_paths)
     contents = {(i.content_id(), i.object.namespace) for i in items if i.object in evaluated}
     objects = []

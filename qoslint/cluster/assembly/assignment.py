@@ -219,7 +219,7 @@ class ClusterRouter:
         return self._graph.find_clusters(route) if has_moved else frozenset()
 
     @cached_property
-    def homes(self) -> Mapping[str, Sequence[str]]:
+    def inherited(self) -> Mapping[str, Sequence[str]]:
         """The clusters of the graph whose context each configured cluster inherits, nearest first.
 
         That is the only cluster of its listed directories and, for an environment, the hub. Unlike
@@ -300,7 +300,7 @@ def assign_members(
         members = add_context(members, context, spec.namespace)
         named = PathSet.from_paths({*spec.context, *context_paths} - {"."})
         members = IncludedContext(members, spec, named, inventory, router.is_configured).apply()
-        for home in router.homes.get(members.name, ()):
+        for home in router.inherited.get(members.name, ()):
             members = _inherit_context(members, spec, home, named, inventory, router)
         yield spec, members
 
@@ -326,11 +326,11 @@ def _inherit_context(
     """Add the unlisted context of `home`, unless the members or `named` context define it."""
 
     def is_overridden(obj: KubeObject) -> bool:
-        identity = obj.kind, get_affected_namespace(obj)
+        identity = obj.kind, get_affected_namespace(obj) or spec.namespace
         return any(
             members.is_shared(other) or (other.is_under(named) and not members.is_withheld(other))
             for other in inventory.by_name[obj.name]
-            if (other.kind, get_affected_namespace(other)) == identity
+            if (other.kind, get_affected_namespace(other) or spec.namespace) == identity
         )
 
     def is_inherited(obj: KubeObject) -> bool:
@@ -340,10 +340,10 @@ def _inherit_context(
 
     items = [item for item in inventory.items if home in router.find_detected(item.route)]
     # Without `paths` there is no order, so none of several conflicting definitions wins.
-    left = collect_members(spec._replace(paths=()), [item for item in items if item.is_supporting])
-    members = add_context(members, left.supporting, spec.namespace)
+    unlisted = collect_members(spec._replace(paths=()), [i for i in items if i.is_supporting])
+    members = add_context(members, unlisted.supporting, spec.namespace)
     return members._replace(
-        possible=tuple(dict.fromkeys((*members.possible, *left.possible))),
+        possible=tuple(dict.fromkeys((*members.possible, *unlisted.possible))),
         placements=(*members.placements, Placement("detected", home)),
         is_shared=lambda obj: members.is_shared(obj) or is_inherited(obj),
     )

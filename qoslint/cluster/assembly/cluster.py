@@ -317,8 +317,9 @@ class Cluster:
 
     def find_valid_context(self) -> set[KubeObject]:
         """Return the LimitRanges, quotas and classes that are context, except rejected ones."""
-        rejected = {item.object for item in self.find_invalid_objects() if not item.unresolved}
-        return {item.object for item in self._context if is_scope_object(item.object)} - rejected
+        context = {item.object for item in self._context if is_scope_object(item.object)}
+        invalid = self.find_invalid_objects() if context else ()
+        return context - {item.object for item in invalid if not item.unresolved}
 
     def _load_scope(
         self,

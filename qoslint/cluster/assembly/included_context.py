@@ -245,7 +245,8 @@ class IncludedContext:
 
 def _iter_conflicting(items: Iterable[InventoryItem]) -> Iterator[InventoryItem]:
     """Yield the items that another build of the same file changes or leaves out."""
-    for rivals in group_by(items, _identify_place).values():
+    places = group_by(items, lambda i: (i.object.origin_file, get_affected_namespace(i.object)))
+    for rivals in places.values():
         builds = group_by(rivals, attrgetter("object.target", "route")).values()
         agreed = set.intersection(*(set(map(_identify_effect, build)) for build in builds))
         yield from (item for item in rivals if _identify_effect(item) not in agreed)
@@ -278,10 +279,6 @@ def _choose_environment(
             else:
                 others.append(item)
     return [*common, *own], [] if own else others
-
-
-def _identify_place(item: InventoryItem) -> tuple[str, str | None]:
-    return item.object.origin_file, get_affected_namespace(item.object)
 
 
 def get_affected_namespace(obj: KubeObject) -> str | None:

@@ -8,6 +8,7 @@ from functools import cache
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.cluster.assembly.scopes import is_scope_object
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.config.loader import Config
 from qoslint.core.gaps import Gap, GapCause
@@ -25,10 +26,8 @@ from qoslint.source.remote import is_mounted
 from qoslint.source.worktree import SkipReason, WorkTree
 
 _ADD_CLUSTER = "In .qoslint.yaml, add `{clusters}` to the list under `clusters`."
-_ADD_EACH_CLUSTER = (
-    "Several clusters are deployed from {names}, and each of them needs its own entry. In "
-    ".qoslint.yaml, add `{clusters}` to the list under `clusters`. If a cluster is already there "
-    "under another name, set its `destination` to the name shown here instead."
+_SEVERAL_CLUSTERS = (
+    "The applications in {names} go to several clusters. Each cluster needs its own entry."
 )
 
 
@@ -53,11 +52,15 @@ def _build_target_gap(target: RenderTarget, plan: Plan, router: ClusterRouter) -
         return replace(gap, remedy=_ADD_CLUSTER, arguments={"clusters": target.variant})
     if target.deployer and not is_mounted(target.directory):
         gap = replace(gap, message=f"it deploys {target.directory or '.'}")
-    arguments = {"names": target.file}
-    missing = router.find_detected(target.route) - router.declared.keys()
-    if missing and target.file in plan.multi_cluster_entry_points:
-        gap, arguments["clusters"] = replace(gap, remedy=_ADD_EACH_CLUSTER), min(missing)
-    return replace(gap, arguments=arguments)
+    home = min(router.find_deployed_clusters(target.route))
+    if target.file in plan.multi_cluster_entry_points:
+        remedy = gap.cause.remedy if home in router.declared else _ADD_CLUSTER
+        # A second entry for the same cluster would take the listed directories from the first.
+        entries = [name for name, homes in router.inherited.items() if homes[0] == home]
+        if entries and home not in router.declared:
+            remedy = f"In .qoslint.yaml, add `destination: {home}` to the entry of {min(entries)}."
+        gap = replace(gap, remedy=f"{_SEVERAL_CLUSTERS} {remedy}")
+    return replace(gap, arguments={"names": target.file, "clusters": home})
 
 
 def _digest_objects(objects: Iterable[KubeObject]) -> str:
@@ -74,11 +77,9 @@ def find_unmet_paths(
     if not router.declared:
         return {}
     lacking: dict[tuple[str, str], list[KubeObject]] = {}
-    applied = {
-        (item.cluster.name, obj.origin_file, obj.kind, obj.name)
-        for item in clusters
-        for obj in item.cluster.find_valid_context()
-    }
+    applied: set[tuple[str, str]] = set()
+    for own in (item.cluster for item in clusters):
+        applied.update((own.name, obj.origin_file) for obj in own.find_valid_context())
 
     @cache
     def list_used_paths(cluster: str) -> set[str]:
@@ -93,8 +94,8 @@ def find_unmet_paths(
             spec.name for spec, _ in router.iter_entries(obj.file)
         )
         for spec, path in router.iter_entries(file):
-            if (spec.name, obj.origin_file, obj.kind, obj.name) in applied:
-                continue
+            if is_scope_object(obj) and (spec.name, obj.origin_file) in applied:
+                continue  # The cluster has its own version of this file as context.
             # A directory that the cluster uses may also have the overlays of other clusters.
             is_foreign = any(other.declared for other in router.list_specs(obj.route))
             needed = path if is_foreign else file

@@ -134,7 +134,7 @@ class FootprintReader:
         if former := router.find_former_clusters(route):
             return frozenset(map(router.name_cluster, former | graph.environments))
         detected = router.find_detected(route)
-        names = {name for name, homes in router.homes.items() if detected.intersection(homes)}
+        names = {name for name, homes in router.inherited.items() if detected.intersection(homes)}
         # The hub shares context with its environments.
         if graph.hub in detected:
             names.update(map(router.name_cluster, graph.environments))

@@ -310,7 +310,7 @@ INHERITING = {
             "clusters/eu/apps.yaml": flux("web", "web") + flux("platform", "platform"),
             "clusters/us/apps.yaml": flux("platform", "platform"),
         },
-        LISTED,
+        configure("paths: [web, platform]", "{name: us}"),
     ),
 }
 for name, (layout, config) in INHERITING.items():
@@ -872,6 +872,24 @@ def test_printed_entries_keep_the_clusters_of_an_entry_point_apart(history):
     history.commit(build_files(PLAIN | TWO_CLUSTERS, UNLISTED))
     history.commit({CONFIG: configure("paths: [platform]", find_setting(history, "{name:"))})
     assert list_pods(history) == ["eu: shop/web", "us: shop/web"]
+
+
+def test_printed_destination_keeps_the_pods_of_an_entry(history):
+    apps = app("web", "web", "name: eu") + app("a", "db", "name: eu") + app("b", "db", "name: us")
+    history.commit(build_files(PLAIN | DATABASE | {"apps.yaml": apps}, ONLY_WEB))
+    destination, entry = find_setting(history, "destination:"), find_setting(history, "{name:")
+    history.commit({CONFIG: configure(f"paths: [web], {destination}", entry)})
+    assert sorted(list_pods(history)) == ["prod: shop/db", "prod: shop/web", "us: shop/db"]
+
+
+@pytest.mark.parametrize("complete", ["true", "false"])
+def test_edit_of_inherited_context_is_listed_if_it_affects_unchecked_pods(history, complete):
+    files = WITH_PLATFORM | DATABASE | {"argo/db.yaml": app("db", "db")}
+    history.commit(build_files(files, configure(f"paths: [web], complete: {complete}"), "128Mi"))
+    stage(history, {"web/pod.yaml": POD.replace("MEMORY", "200Mi")})
+    assert list_outcomes(history, "--staged") == set()
+    stage(history, {CONTEXT_FILE: LIMITS.replace("1Gi", "256Mi")})
+    assert list_outcomes(history, "--staged") == {NO_CLUSTER_FOR_TARGET}
 
 
 def test_entry_point_for_one_cluster_can_be_added_to_paths(history):

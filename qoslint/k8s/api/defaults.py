@@ -52,7 +52,7 @@ def default_pod_level_resources(pod: Pod, features: Features) -> Pod:
 def default_pod_level_resources_late(pod: Pod, features: Features) -> Pod:
     """Default pod-level resources after the mutating admission plugins.
 
-    If all containers have a cpu or memory limit, the pod's limit becomes their sum, or the pod's
+    If all containers limit a requested resource, the pod's limit becomes their sum, or the pod's
     request if that is larger (`pkg/api/pod/util.go DefaultPodLevelResources`, since v1.37).
     """
     if pod.resources is None or not is_pod_level_resources_set(pod.resources):
@@ -101,7 +101,7 @@ def _sum_common_limits(pod: Pod, resources: Resources) -> dict[str, Quantity]:
     """Sum the limits that every container has and the pod level lacks."""
     totals = aggregate_container_limits(pod)
     common = {}
-    for name in (CPU, MEMORY):
+    for name in filter(is_supported_pod_level_resource, resources.requests):
         if name in resources.limits or name not in totals:
             continue
         if all(name in container.resources.limits for _, container in pod.containers_with_paths()):

@@ -86,6 +86,7 @@ FEATURE_GATES: dict[str, tuple[GateStage, ...]] = {
     "QOSReserved": (_alpha(11),),
     "ReduceDefaultCrashLoopBackOffDecay": (_alpha(33),),
     "SidecarContainers": (_alpha(28), _beta(29), _locked(33)),
+    "StatefulSetRecreateStrategy": (_alpha(37),),
     "TaintTolerationComparisonOperators": (_alpha(35),),
     "WindowsGracefulNodeShutdown": (_alpha(32), _beta(34)),
     "WorkloadAwarePreemption": (_alpha(36),),

@@ -159,7 +159,10 @@ def _is_limit_declared(pod: Pod, name: str, features: Features) -> bool:
     pod_level = pod.resources is not None and pod.resources.limits.get(name, ZERO).nanos
     if pod_level and features.is_enabled("PodLevelResources"):
         return True
-    # Kubernetes sums each init container with the sidecars before it, so an unlimited init
+    if features.since(37):
+        containers = (*pod.init_containers, *pod.containers)
+        return all(item.resources.limits.get(name, ZERO).nanos for item in containers)
+    # Earlier versions sum each init container with the sidecars before it, so an unlimited init
     # container after a limited sidecar counts as limited.
     phases = (phase for _, phase in iter_init_phases(pod, lambda resources: resources.limits))
     lists = (*(container.resources.limits for container in pod.containers), *phases)

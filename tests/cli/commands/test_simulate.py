@@ -55,6 +55,22 @@ def list_evictions(document):
     ]
 
 
+@pytest.mark.parametrize(
+    ("settings", "is_evicted"),
+    [
+        ("kubernetes: '1.36'", False),
+        ("kubernetes: '1.37'", True),
+        ("kubernetes: '1.37'\nfeatureGates: {HugepageAwareEviction: false}", False),
+    ],
+)
+def test_huge_pages_are_not_available_memory_since_1_37(simulate_json, settings, is_evicted):
+    node = "{name: node, capacity: {memory: 16Gi, hugepages-1Gi: 8Gi}}"
+    pod = build_pod("a", build_memory_container(request="1Gi"))
+    config = f"{settings}\n{CONFIG.format(node)}"
+    document = simulate_json("--daemons", "1Gi..7Gi@5Mi/s", pods=[pod], config=config)
+    assert bool(list_evictions(document)) is is_evicted
+
+
 def get_memory_ramps(document, index=0):
     """Return (start, end) memory by container name."""
     ramps = {entry["name"]: entry["memory"] for entry in document["pods"][index]["containers"]}

@@ -246,14 +246,22 @@ def test_pod_request_above_total_limits_raises_the_default_limit_in_1_37():
 
 @pytest.mark.parametrize(
     ("version", "limits"),
-    [("1.32", {}), ("1.33", {"hugepages-2Mi": "4Mi"}), ("1.34", {})],
+    [("1.32", {}), ("1.33", {"hugepages-2Mi": "4Mi"}), ("1.34", {}), ("1.36", {})],
 )
-def test_a_pod_request_of_huge_pages_gets_a_limit_in_1_33_only(version, limits):
+def test_a_pod_request_of_huge_pages_gets_the_containers_limit_in_1_33(version, limits):
     pages = {"memory": "1Gi", "hugepages-2Mi": "4Mi"}
     scope = AdmissionScope(resolve_features(version, {"PodLevelResources": True}))
     spec = build_pod_spec(limits=pages, resources={"requests": pages})
     (outcome,) = admit_pod(decode_pod_spec(spec), scope)
     assert format_pod_level_resources(outcome)["limits"] == limits
+
+
+def test_a_pod_request_of_huge_pages_becomes_its_limit_in_1_37():
+    requests = {"memory": "1Gi", "hugepages-2Mi": "8Mi"}
+    limits = requests | {"hugepages-2Mi": "4Mi"}
+    spec = build_pod_spec(limits=limits, resources={"requests": requests})
+    outcome = admit_single(spec, version="1.37")
+    assert (outcome.admitted, format_pod_level_resources(outcome)["limits"]) == (True, requests)
 
 
 @pytest.mark.parametrize(

@@ -119,7 +119,7 @@ def validate_controller(controller: Controller, features: Features) -> Iterator[
     validate_name = is_dns1123_label if controller.kind == "StatefulSet" else is_dns1123_subdomain
     yield from validate_object_meta(controller.metadata, _METADATA, validate_name)
     yield from validate_counts(controller.counts, _SPEC)
-    yield from _validate_strategy(controller)
+    yield from _validate_strategy(controller, features)
     if controller.template is None:
         yield required(_SPEC.child("template"))
         return
@@ -188,12 +188,15 @@ def _validate_long_running(kind: str, template: PodTemplate) -> Iterator[FieldEr
         yield forbidden(spec.child("activeDeadlineSeconds"), detail)
 
 
-def _validate_strategy(controller: Controller) -> Iterator[FieldError]:
+def _validate_strategy(controller: Controller, features: Features) -> Iterator[FieldError]:
     """Validate the strategy type and podManagementPolicy, but not rolling update values."""
     kind, strategy = controller.kind, controller.strategy
     supported = _STRATEGIES.get(kind, (strategy,))
     field = _STRATEGY if kind == "Deployment" else _UPDATE_STRATEGY
-    if strategy not in supported and kind == "StatefulSet":
+    if kind == "StatefulSet" and features.is_enabled("StatefulSetRecreateStrategy"):
+        if strategy not in (*supported, "Recreate"):
+            yield invalid(field, strategy, "must be 'RollingUpdate', 'OnDelete', or 'Recreate'")
+    elif strategy not in supported and kind == "StatefulSet":
         yield invalid(field, strategy, f"must be '{_ROLLING_UPDATE}' or 'OnDelete'")
     elif strategy not in supported:
         yield not_supported(field, strategy, supported)

@@ -263,6 +263,21 @@ def test_the_pods_of_a_stateful_set_are_validated_since_1_34(version, rejected):
     assert bool(get_messages(bad, version)) is rejected
 
 
+@pytest.mark.parametrize(
+    ("strategy", "is_enabled", "details"),
+    [
+        ("Recreate", True, []),
+        ("OnDelete", True, []),
+        ("Recreate", False, ["must be 'RollingUpdate' or 'OnDelete'"]),
+        ("Other", True, ["must be 'RollingUpdate', 'OnDelete', or 'Recreate'"]),
+    ],
+)
+def test_a_gate_of_1_37_lets_a_stateful_set_be_recreated(strategy, is_enabled, details):
+    features = resolve_features("1.37", {"StatefulSetRecreateStrategy": True} if is_enabled else {})
+    data = make_controller("StatefulSet", updateStrategy={"type": strategy})
+    assert [item.message.rpartition(": ")[2] for item in validate_object(data, features)] == details
+
+
 def test_decode_error_path_starts_at_object_root():
     template = {"spec": {"containers": [{"name": "c", "resources": []}]}}
     (rejection,) = validate_object(make_job(template=template), resolve_features("1.36"))

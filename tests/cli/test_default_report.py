@@ -74,6 +74,18 @@ def test_each_consequence_has_its_own_heading(qoslint, repository):
     assert list_entries(kept) == ["b.yaml", "d.yaml"]
 
 
+@pytest.mark.parametrize(("priority", "is_first"), [(-1, True), (0, True), (1, False)])
+@pytest.mark.parametrize("names", ["a", "ab"], ids=["message", "heading"])
+def test_a_pod_with_a_priority_is_not_called_the_first(
+    qoslint, repository, names, priority, is_first
+):
+    header = "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: own}\n"
+    repository.write({f"{name}.yaml": pod(name) + "  priorityClassName: own\n" for name in names})
+    repository.write({"class.yaml": f"{header}value: {priority}\n"})
+    text = " ".join(qoslint("check", "--select=QOS103").stdout.split())
+    assert ("among the first" in text, "evicted before" in text) == (is_first, not is_first)
+
+
 @pytest.mark.slow
 def test_values_without_effect_are_not_hidden_by_missing_requests(qoslint, repository):
     files = chart_files() | {f"{n}.yaml": pod(f"p{n}") for n in range(30)}

@@ -29,18 +29,13 @@ def check_class(workload: AdmittedWorkload) -> Iterator[Problem]:
         ref = pod.main_container.ref("resources", part=FieldPart.KEY)
         reason = "no container requests CPU or memory"
         others = pod.list_unsized_containers()[1:]
-    if pod.is_node_critical:
-        consequence = "Their priority protects them, but the scheduler reserves nothing for them."
-    elif pod.is_critical:
-        consequence = "They are never evicted, but are among the first to be OOM-killed."
-    else:
-        consequence = "They are among the first to be evicted."
+    risk, plural_risk = describe_best_effort_risk(pod.effective.pod)
     yield BuiltinProblem(
         ref,
-        f"{OBJECT} is BestEffort, because {reason}. {describe_best_effort_risk(pod.effective.pod)}",
+        f"{OBJECT} is BestEffort, because {reason}. {risk}",
         related=tuple(item.report_unsized("resources", part=FieldPart.KEY) for item in others),
         severity=Severity.NOTE if pod.is_node_critical else None,
-        heading=f"These workloads are BestEffort, because {reason}. {consequence}",
+        heading=f"These workloads are BestEffort, because {reason}. {plural_risk}",
         entry_text=OBJECT,
         consequence=f"As a result, {OBJECT} is BestEffort",
     )

@@ -101,13 +101,24 @@ def describe_obstacles(obstacles: Iterable[GuaranteedObstacle]) -> str:
     return join_with_and(map(describe_obstacle, obstacles))
 
 
-def describe_best_effort_risk(pod: Pod) -> str:
-    """Say in a sentence what it means for this pod to be BestEffort."""
+def describe_best_effort_risk(pod: Pod) -> tuple[str, str]:
+    """Say what it means for this pod to be BestEffort, in the singular and in the plural."""
     if is_node_critical_pod(pod):
-        return "Its priority protects it, but the scheduler reserves nothing for it."
+        return (
+            "Its priority protects it, but the scheduler reserves nothing for it.",
+            "Their priority protects them, but the scheduler reserves nothing for them.",
+        )
     if is_critical_pod(pod):
-        return "It is never evicted, but is among the first to be OOM-killed."
-    return "It is among the first to be evicted."
+        return (
+            "It is never evicted, but is among the first to be OOM-killed.",
+            "They are never evicted, but are among the first to be OOM-killed.",
+        )
+    if (pod.priority or 0) > 0:
+        return (
+            "Despite its priority, it is evicted before any pod that stays within its request.",
+            "Despite their priority, they are evicted before pods that stay within their request.",
+        )
+    return "It is among the first to be evicted.", "They are among the first to be evicted."
 
 
 def describe_defaults(steps: Sequence[AdmissionStep]) -> str:

@@ -61,6 +61,10 @@ kinds:
                   resources: =named(pod.initContainers, 'bootstrap-controller').resources or pod.resources
               containers: [{name: pgbouncer}]
             - =pod
+        sizedBy:
+          - $if: =not named(pod.containers, 'pgbouncer')
+            containers: [pgbouncer]
+            field: spec.template.spec.containers[name=pgbouncer].resources
   - groups: [barmancloud.cnpg.io]
     kinds: [ObjectStore]
     resources: [spec.instanceSidecarConfiguration.resources]

@@ -289,7 +289,7 @@ def test_replicas_count_against_quota(repository, kind, field, count):
 )
 def test_invalid_field_is_reported_and_other_objects_are_checked(repository, kind, field, problem):
     report = check(repository, make(kind, f"\n  {field}") + make("Pooler", "{}"))
-    assert list_findings(report, "warning") == [("QOS904", 6), ("QOS103", 11)]
+    assert list_findings(report, "warning") == [("QOS904", 6), ("QOS103", 9)]
     assert any(problem in item.message for item in report.findings)
 
 
@@ -361,7 +361,7 @@ def test_kind_from_configuration(repository):
 def test_invalid_definition_is_skipped(repository, config, line, problem):
     report = check(repository, make("Pooler", "{}"), config)
     assert [notice.line for notice in report.notices if problem in notice.message] == [line]
-    assert ("QOS103", 5) in list_findings(report, "warning")
+    assert ("QOS103", 3) in list_findings(report, "warning")
 
 
 @pytest.mark.parametrize(

@@ -83,6 +83,7 @@ def follow_advice(files, text):
         [DATABASE, STORE],
         [make("RabbitmqCluster", "{resources: {requests: {memory: 1Gi}, limits: {memory: 2Gi}}}")],
         [make("Dragonfly", "{replicas: 1}")],
+        [make("Pooler", "{instances: 2}")],
         [make("MariaDB", "{galera: {enabled: true}, metrics: {enabled: true}}")],
         [make("postgresql", "{numberOfInstances: 2, sidecars: [{name: s, image: i}]}")],
         [
@@ -103,6 +104,16 @@ def test_following_the_advice_protects_every_pod(run, manifests):
     after = run(follow_advice(files, before), "explain", "a")
     assert "Exposed." in before
     assert re.findall(r"Eviction: +(\w+)", after) == ["Protected"] * before.count("Exposed.")
+
+
+@pytest.mark.parametrize(
+    ("containers", "is_named"), [("", True), ("{name: log}", True), ("{name: pgbouncer}", False)]
+)
+def test_the_help_names_the_container_that_a_pooler_lacks(run, containers, is_named):
+    pooler = make("Pooler", f"{{template: {{spec: {{containers: [{containers}]}}}}}}")
+    text = run({"pooler.yaml": pooler}, "check")
+    assert "QOS103" in text
+    assert ("`spec.template.spec.containers[name=pgbouncer].resources`" in text) is is_named
 
 
 @pytest.mark.parametrize("paths", [[], ["db.yaml"]])

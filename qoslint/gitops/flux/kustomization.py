@@ -18,6 +18,7 @@ from qoslint.core.fields import (
     iter_mappings,
 )
 from qoslint.core.findings import Notice
+from qoslint.core.gaps import Advice
 from qoslint.core.span import format_field_path
 from qoslint.core.text import join_truncated
 from qoslint.gitops.doubts import UNKNOWN_INPUT, find_variable_doubts
@@ -96,6 +97,11 @@ def translate_patches(options: Fields) -> dict[str, object]:
 
 
 KUSTOMIZATION_GROUP = "kustomize.toolkit.fluxcd.io"
+_LOOSE_PATCH = Advice(
+    "probably an unused patch",
+    "If it is a patch, list it under `patches` of a kustomization, or add its file to `exclude` in "
+    ".qoslint.yaml. If Flux should apply it, give it `path`, `interval` and `prune`.",
+)
 
 
 class PostBuildVariables(NamedTuple):
@@ -127,12 +133,15 @@ def resolve_kustomization(
     """Yield the target of a Kustomization, after notices about its variables and fields.
 
     Raises:
-        UnresolvedTargetError: The directory is not available, the source ignores an input, or a
-            variable is invalid.
+        UnresolvedTargetError: The object is only a patch, the directory is not available, the
+            source ignores an input, or a variable is invalid.
     """
     spec = as_mapping(get_field(obj.data, "spec"))
     source_ref = parse_source_ref(obj, spec.get("sourceRef"))
     path = get_str(spec, "path")
+    if _is_loose_patch(obj, spec):
+        unresolved = obj.build_unresolved("`path`, `interval` and `prune` are missing", "spec")
+        raise UnresolvedTargetError(replace(unresolved, advice=_LOOSE_PATCH))
     directory = artifacts.resolve_source_path(source_ref, path, obj, context, "spec", "sourceRef")
     if "${" in path:
         obj.reject(f"path '{path}' contains a variable that is not in Git", "spec", "path")
@@ -179,6 +188,14 @@ def resolve_kustomization(
         if is_mounted(directory)
         else None,
     )
+
+
+def _is_loose_patch(obj: GitOpsObject, spec: Fields) -> bool:
+    """Return whether no build emits a Kustomization, and it has too few fields to be applied."""
+    # If a field is only indented wrongly, the object is a broken Kustomization, and not a patch.
+    blocks = (obj.data, *obj.data.values(), *spec.values())
+    keys = {key for block in blocks for key in as_mapping(block)}
+    return obj.document.source.rendered is None and keys.isdisjoint(("path", "interval", "prune"))
 
 
 def _report_unknown_fields(directory: str, context: FluxContext) -> Iterator[Notice]:

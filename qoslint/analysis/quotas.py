@@ -56,9 +56,16 @@ _LONG_RUNNING_KINDS = frozenset(
         ("apps", "StatefulSet"),
         ("", "ReplicationController"),
         ("", "Pod"),
+        ("argoproj.io", "Rollout"),
+        ("apps.openshift.io", "DeploymentConfig"),
+        ("apps.kruise.io", "CloneSet"),
+        ("apps.kruise.io", "StatefulSet"),
     }
 )
 """Kinds that run indefinitely."""
+
+_IDLE_FIELDS = {"Rollout": "workloadRef", "DeploymentConfig": "test"}
+"""By kind, the field of `spec` with which an object keeps no pods of its own template."""
 
 _EXCLUDED_TAGS = frozenset(
     {KUSTOMIZED, UNSERVED_TYPE, FINISHED, SUPERSEDED, "hook", "test", "mirror", "static"}
@@ -316,13 +323,15 @@ def _iter_matching_groups(evaluation: PodEvaluation) -> Iterator[QuotaGroup]:
 
 
 def _has_known_namespace(obj: KubeObject, cluster: EvaluatedCluster) -> bool:
-    named = obj.namespace is not None or cluster.cluster.complete
+    named = obj.namespace is not None or cluster.cluster.knows_default_namespace
     return named and not cluster.cluster.list_alternative_namespaces(obj)
 
 
 def _is_long_running(evaluated: EvaluatedWorkload) -> bool:
     workload = evaluated.workload
     obj, pod_spec = workload.object, workload.pod_spec
+    if obj.kind in _IDLE_FIELDS and get_at_path(obj.data, ("spec", _IDLE_FIELDS[obj.kind])):
+        return False
     return (
         ((obj.group, obj.kind) in _LONG_RUNNING_KINDS or workload.built is not None)
         and _EXCLUDED_TAGS.isdisjoint(workload.tags)

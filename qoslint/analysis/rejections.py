@@ -22,6 +22,12 @@ _CLASS_REFERENCES = {
 }
 """By kind: the PodSpec field that names it, the field that it sets and its rejection."""
 
+MISSING_CLASS_HELP = (
+    "Correct the name, add the class to the repository, or export it from the cluster and pass "
+    "that file with `--context`. If an operator or another repository creates the class, set "
+    "`complete: false` in the cluster's entry under `clusters` in .qoslint.yaml."
+)
+
 
 def report_rejection(
     evaluated: EvaluatedWorkload,
@@ -106,7 +112,7 @@ def report_missing_class(
         ref,
         message,
         severity=severity,
-        help=suggestion,
+        help=MISSING_CLASS_HELP if rejection and not suggestion else suggestion,
         heading=heading,
         entry_text=f"{name!r} for {OBJECT}",
         doubts=rejection.doubts if rejection else (),

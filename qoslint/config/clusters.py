@@ -156,9 +156,10 @@ def _parse_common_fields(
         feature_gates=_parse_feature_gates(file, field, version),
         destination=entry.get("destination", ""),
         autopilot=entry.get("autopilot", False),
-        complete=entry.get("complete", field != _TOP_LEVEL),
+        complete=entry.get("complete", "paths" in entry or "each" in entry),
         namespace=entry.get("namespace", "default"),
         is_namespace_stated="namespace" in entry,
+        is_namespace_trusted="namespace" in entry and entry.get("complete", True),
         nodes=readers.read_nodes(nodes_path, version) if nodes_path else (),
         injectors=readers.read_injectors(injectors_path) if injectors_path else (),
         mutators={name: MutatorOverride(value) for name, value in mutators.items()},
@@ -170,6 +171,7 @@ def _parse_common_fields(
         return spec
     live = _add_snapshot(spec, snapshot, version)
     live = live._replace(complete=entry.get("complete", snapshot.is_complete))
+    live = live._replace(is_namespace_trusted=live.is_namespace_trusted and live.complete)
     if own_snapshot and not ("each" in entry and "snapshot" in entry):
         return live
     added = frozenset(node.name for node in live.nodes) - {node.name for node in spec.nodes}

@@ -68,8 +68,8 @@ class RunSpec:
         if config.usage or config.snapshots or config.rendering.fetch.locked:
             return Extent.PROJECT
         extent = self.needs.extent
-        if any(spec.complete for spec in config.clusters):
-            # Any target that fails makes a missing class uncertain.
+        if any(spec.complete or spec.is_namespace_trusted for spec in config.clusters):
+            # Any target that fails makes a missing class or LimitRange uncertain.
             extent = max(extent, Extent.CLUSTER)
         for wider in Extent:
             if wider > extent and self.reads(wider, contents):

@@ -198,7 +198,7 @@ CONTEXT = {
 BARE = DEPLOYMENT.replace(", namespace: {{ .Release.Namespace }}", "") % "web"
 PLAIN = BARE.replace("{{ toJson .Values.resources }}", LARGE)
 IN_CHART = "charts: [{path: chart, environments: {%s: {namespace: media, values: [%s]}}}]"
-IN_CLUSTER = "clusters: [{name: %s, namespace: media, complete: false}]"
+IN_CLUSTER = "clusters: [{name: %s, namespace: media}]"
 LAYOUTS = {
     "chart": (build_chart(resources=LARGE), IN_CHART % ("default", "")),
     "chart without a namespace": (

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from qoslint.analysis.rejections import report_missing_class
+from qoslint.analysis.rejections import MISSING_CLASS_HELP, report_missing_class
 from qoslint.cluster.assembly.cluster import list_priority_class_names
 from qoslint.core.errors import correct_typo
-from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
+from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND, SYSTEM_PREFIX
 from qoslint.plugin import Problem, RejectionReason, SetField, Severity, WorkloadView
 
 
@@ -18,7 +18,9 @@ def check_workload(workload: WorkloadView) -> Iterator[Problem]:
     if effective is None:
         # The class of an operator's pods can be known even if the pods are unknown.
         for rejection in workload.find_rejections(RejectionReason.NO_PRIORITY_CLASS):
-            yield workload.report_rejection(rejection)
+            is_reserved = str(workload.get(*rejection.path)).startswith(SYSTEM_PREFIX)
+            advice = "" if is_reserved else MISSING_CLASS_HELP
+            yield replace(workload.report_rejection(rejection), help=advice)
         return
     name = effective.authored.priority_class_name
     known = list_priority_class_names(effective.namespace_scope)

@@ -314,7 +314,9 @@ def _collect_pod_rejections(
                 reason = classify_rejection(rejection, path, workload)
             is_assumed = depends_on_defaults(rejection, outcome, workload, namespace_scope.scope)
             condition = order + unless + (_DEFAULTS_CONDITION if is_assumed else "")
-            doubts: Doubts = (_UNKNOWN_MUTATION,) if mutators else ()
+            # Nobody writes a request above its limit for a policy to correct.
+            is_mistake = reason is RejectionReason.REQUEST_ABOVE_LIMIT
+            doubts: Doubts = (_UNKNOWN_MUTATION,) if mutators and not is_mistake else ()
             if is_assumed:
                 doubts += (_ASSUMED_DEFAULTS,)
             cause = rejection.cause
@@ -512,8 +514,9 @@ def _has_final_amounts(workload: Workload, injection: InjectionPlan) -> bool:
     """Return whether the literal amounts of an otherwise unknown pod are validated as they are."""
     if workload.is_custom:
         return True
+    is_rewritten = any(item.template_assignments for item in injection.injections)
     # A chart may have computed an amount from a placeholder, which counts as 0.
-    return not (injection.changes_template or workload.object.is_chart_output)
+    return not (is_rewritten or workload.object.is_chart_output)
 
 
 def _can_affect(obj: KubeObject, pod: Pod) -> bool:

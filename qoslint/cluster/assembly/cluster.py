@@ -87,6 +87,8 @@ class Cluster:
     features: Features
     complete: bool
     default_namespace: str
+    knows_default_namespace: bool
+    """Whether objects without a namespace are certain to be in `default_namespace`."""
     is_environment: bool
     """False for standalone targets next to GitOps clusters, which need not run together."""
     variant: str | None
@@ -521,7 +523,7 @@ def _build_cluster(
     )
     # A target that failed to render may define the objects that appear to be missing.
     if any(map(members.contains, inventory.failed_routes)):
-        spec = spec._replace(complete=False)
+        spec = spec._replace(complete=False, is_namespace_trusted=False)
 
     policies = load_policies(spec, members, partial(finder.list_visible, None), loader)
     checked = sorted((*members.workloads, *members.supporting), key=lambda item: item.sort_key)
@@ -532,6 +534,7 @@ def _build_cluster(
         features=resolve_features(spec.kubernetes, spec.feature_gates),
         complete=spec.complete,
         default_namespace=spec.namespace,
+        knows_default_namespace=spec.complete or spec.is_namespace_trusted,
         is_environment=members.is_environment,
         variant=members.variant,
         evidence=members.evidence,

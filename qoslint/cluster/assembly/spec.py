@@ -54,6 +54,8 @@ class ClusterSpec(NamedTuple):
     complete: bool = True
     namespace: str = "default"
     is_namespace_stated: bool = False
+    is_namespace_trusted: bool = False
+    """Whether objects without a namespace are certain to be in it, even without `complete`."""
     nodes: tuple[NodeProfile, ...] = ()
     injectors: tuple[Injector, ...] = ()
     mutators: Mapping[str, MutatorOverride] = MappingProxyType({})

@@ -26,6 +26,9 @@ def iter_controllers(metadata: Fields) -> Iterator[tuple[str, str, str]]:
         yield group, kind, name
         if kind == "Job" and (match := _SCHEDULED_JOB.fullmatch(name)):
             yield "batch", "CronJob", match[1]
+        config = get_str(metadata, "labels", "deploymentconfig")
+        if kind == "ReplicationController" and config and name.rpartition("-")[0] == config:
+            yield "apps.openshift.io", "DeploymentConfig", config
         for label, group_kind in _HASH_LABELS.items():
             if kind == "ReplicaSet" and (suffix := get_str(metadata, "labels", label)):
                 yield *group_kind, name.removesuffix(f"-{suffix}")

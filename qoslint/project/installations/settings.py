@@ -143,8 +143,7 @@ class Installations:
                     f"In {self._file}, add `namespace: {namespace}` to cluster {name}."
                 )
             else:
-                # An entry is complete unless it says otherwise, which would reject unknown classes.
-                clusters.append({"name": name, "namespace": setting.namespace, "complete": False})
+                clusters.append({"name": name, "namespace": setting.namespace})
         sentences += self._describe_charts(charts)
         sentences += self._describe_entries("clusters", clusters)
         for name in (item.installation.cluster for item in settings if not item.installation.chart):

@@ -101,7 +101,7 @@ def test_suggested_namespace_setting_matches_the_usage(repository, qoslint, opti
     del web["metadata"]["namespace"]
     repository.write({"web.yaml": json.dumps(web), "live.txt": text})
     output = qoslint("check", option, "live.txt").stdout
-    setting = "clusters: [{name: default, namespace: shop, complete: false}]"
+    setting = "clusters: [{name: default, namespace: shop}]"
     assert f"`{setting}`" in output
     assert "`default` means the files without an environment" in output
     assert "QOS508" not in output

@@ -323,7 +323,7 @@ def _iter_matching_groups(evaluation: PodEvaluation) -> Iterator[QuotaGroup]:
 
 
 def _has_known_namespace(obj: KubeObject, cluster: EvaluatedCluster) -> bool:
-    named = obj.namespace is not None or cluster.cluster.knows_default_namespace
+    named = obj.namespace is not None or cluster.cluster.is_namespace_known
     return named and not cluster.cluster.list_alternative_namespaces(obj)
 
 

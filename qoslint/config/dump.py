@@ -167,7 +167,8 @@ def _dump_clusters(view: _ConfigView) -> Iterator[AnnotatedLine]:
             "labels": entry.get("labels"),
             "context": _list_context(spec) or None,
             "autopilot": spec.autopilot,
-            "complete": spec.complete,
+            # Stating the default of false would end the trust in `namespace`.
+            "complete": spec.complete or (None if spec.is_namespace_trusted else False),
             "namespace": spec.namespace,
         }
         for key, value in values.items():

@@ -304,6 +304,6 @@ class NamespaceView:
             return namespace.object.field_ref(("metadata", "name"))
         for evaluated in namespace.workloads:
             owner = evaluated.workload.object
-            if owner.has_stated_namespace or namespace.cluster.cluster.knows_default_namespace:
+            if owner.has_stated_namespace or namespace.cluster.cluster.is_namespace_known:
                 return owner.field_ref(("metadata", "namespace"))
         return None

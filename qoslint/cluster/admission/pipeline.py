@@ -314,9 +314,9 @@ def _collect_pod_rejections(
                 reason = classify_rejection(rejection, path, workload)
             is_assumed = depends_on_defaults(rejection, outcome, workload, namespace_scope.scope)
             condition = order + unless + (_DEFAULTS_CONDITION if is_assumed else "")
-            # Nobody writes a request above its limit for a policy to correct.
-            is_mistake = reason is RejectionReason.REQUEST_ABOVE_LIMIT
-            doubts: Doubts = (_UNKNOWN_MUTATION,) if mutators and not is_mistake else ()
+            # A policy is assumed not to correct a request that is above its limit as written.
+            is_as_written = reason is RejectionReason.REQUEST_ABOVE_LIMIT
+            doubts: Doubts = (_UNKNOWN_MUTATION,) if mutators and not is_as_written else ()
             if is_assumed:
                 doubts += (_ASSUMED_DEFAULTS,)
             cause = rejection.cause

@@ -102,7 +102,7 @@ def describe_obstacles(obstacles: Iterable[GuaranteedObstacle]) -> str:
 
 
 def describe_best_effort_risk(pod: Pod) -> tuple[str, str]:
-    """Say what it means for this pod to be BestEffort, in the singular and in the plural."""
+    """Say what it means to be BestEffort, in a sentence for one pod and another for several."""
     if is_node_critical_pod(pod):
         return (
             "Its priority protects it, but the scheduler reserves nothing for it.",
@@ -116,7 +116,8 @@ def describe_best_effort_risk(pod: Pod) -> tuple[str, str]:
     if (pod.priority or 0) > 0:
         return (
             "Despite its priority, it is evicted before any pod that stays within its request.",
-            "Despite their priority, they are evicted before pods that stay within their request.",
+            "Despite their priority, they are evicted before any pod that stays within its "
+            "request.",
         )
     return "It is among the first to be evicted.", "They are among the first to be evicted."
 

@@ -87,7 +87,7 @@ class Cluster:
     features: Features
     complete: bool
     default_namespace: str
-    knows_default_namespace: bool
+    is_namespace_known: bool
     """Whether objects without a namespace are certain to be in `default_namespace`."""
     is_environment: bool
     """False for standalone targets next to GitOps clusters, which need not run together."""
@@ -534,7 +534,7 @@ def _build_cluster(
         features=resolve_features(spec.kubernetes, spec.feature_gates),
         complete=spec.complete,
         default_namespace=spec.namespace,
-        knows_default_namespace=spec.complete or spec.is_namespace_trusted,
+        is_namespace_known=spec.complete or spec.is_namespace_trusted,
         is_environment=members.is_environment,
         variant=members.variant,
         evidence=members.evidence,

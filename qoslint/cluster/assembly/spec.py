@@ -55,7 +55,7 @@ class ClusterSpec(NamedTuple):
     namespace: str = "default"
     is_namespace_stated: bool = False
     is_namespace_trusted: bool = False
-    """Whether objects without a namespace are certain to be in it, even without `complete`."""
+    """Whether `namespace` is certain, even if the cluster is not `complete`."""
     nodes: tuple[NodeProfile, ...] = ()
     injectors: tuple[Injector, ...] = ()
     mutators: Mapping[str, MutatorOverride] = MappingProxyType({})

@@ -99,8 +99,8 @@ def translate_patches(options: Fields) -> dict[str, object]:
 KUSTOMIZATION_GROUP = "kustomize.toolkit.fluxcd.io"
 _LOOSE_PATCH = Advice(
     "probably an unused patch",
-    "If it is a patch, list it under `patches` of a kustomization, or add its file to `exclude` in "
-    ".qoslint.yaml. If Flux should apply it, give it `path`, `interval` and `prune`.",
+    "If it is a patch, list its file under `patches` in a kustomization.yaml, or under `exclude` "
+    "in .qoslint.yaml. If Flux should apply it, add `interval`, `prune` and the `path` to deploy.",
 )
 
 
@@ -140,7 +140,7 @@ def resolve_kustomization(
     source_ref = parse_source_ref(obj, spec.get("sourceRef"))
     path = get_str(spec, "path")
     if _is_loose_patch(obj, spec):
-        unresolved = obj.build_unresolved("`path`, `interval` and `prune` are missing", "spec")
+        unresolved = obj.build_unresolved("Flux requires `interval` and `prune`", "spec")
         raise UnresolvedTargetError(replace(unresolved, advice=_LOOSE_PATCH))
     directory = artifacts.resolve_source_path(source_ref, path, obj, context, "spec", "sourceRef")
     if "${" in path:
@@ -191,7 +191,7 @@ def resolve_kustomization(
 
 
 def _is_loose_patch(obj: GitOpsObject, spec: Fields) -> bool:
-    """Return whether no build emits a Kustomization, and it has too few fields to be applied."""
+    """Return whether no build emits the object, and it has no `path`, `interval` or `prune`."""
     # If a field is only indented wrongly, the object is a broken Kustomization, and not a patch.
     blocks = (obj.data, *obj.data.values(), *spec.values())
     keys = {key for block in blocks for key in as_mapping(block)}

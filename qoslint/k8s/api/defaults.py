@@ -98,7 +98,7 @@ def _default_pod_requests(pod: Pod, resources: Resources) -> Resources:
 
 
 def _sum_common_limits(pod: Pod, resources: Resources) -> dict[str, Quantity]:
-    """Sum the limits that every container has and the pod level lacks."""
+    """Sum the limits that every container has, for resources that the pod only requests."""
     totals = aggregate_container_limits(pod)
     common = {}
     for name in filter(is_supported_pod_level_resource, resources.requests):

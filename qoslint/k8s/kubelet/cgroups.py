@@ -162,8 +162,8 @@ def _is_limit_declared(pod: Pod, name: str, features: Features) -> bool:
     if features.since(37):
         containers = (*pod.init_containers, *pod.containers)
         return all(item.resources.limits.get(name, ZERO).nanos for item in containers)
-    # Earlier versions sum each init container with the sidecars before it, so an unlimited init
-    # container after a limited sidecar counts as limited.
+    # Up to v1.36, Kubernetes sums each init container with the sidecars before it, so an unlimited
+    # init container after a limited sidecar counts as limited.
     phases = (phase for _, phase in iter_init_phases(pod, lambda resources: resources.limits))
     lists = (*(container.resources.limits for container in pod.containers), *phases)
     return all(limits.get(name, ZERO).nanos for limits in lists)

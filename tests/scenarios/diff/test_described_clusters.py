@@ -60,8 +60,11 @@ def test_the_help_names_the_setting_only_if_it_may_be_the_repair(history, manife
     ("settings", "is_trusted"),
     [("namespace: shop", True), ("namespace: shop, complete: false", False)],
 )
-def test_a_stated_namespace_places_the_workloads_that_have_none(history, settings, is_trusted):
+@pytest.mark.parametrize("is_printed", [False, True], ids=["as written", "from --show-config"])
+def test_a_stated_namespace_places_workloads_without_one(history, is_printed, settings, is_trusted):
     config = f"clusters: [{{name: default, {settings}}}]"
+    if is_printed:
+        config = history.commit({".qoslint.yaml": config}).run("check", "--show-config").stdout
     history.commit({".qoslint.yaml": config, "quota.yaml": QUOTA, "web.yaml": format_web()})
     history.commit({"web.yaml": format_web(replicas=3)})
 

@@ -53,7 +53,7 @@ def test_a_loose_patch_is_only_listed(history):
     assert (
         f"Not checked: Kustomization flux-system/any (probably an unused patch) at {PATCH}" in text
     )
-    assert "list it under `patches` of a kustomization, or add its file to `exclude`" in text
+    assert "list its file under `patches` in a kustomization.yaml, or under `exclude`" in text
     history.commit({"apps/pod.yaml": POD.replace("1Gi", "2Gi")})
     assert list_errors(history, "--since=HEAD~1") == []
 

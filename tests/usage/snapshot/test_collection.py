@@ -76,14 +76,17 @@ def test_lists_are_read_page_by_page(api, sample):
     [
         ("batch/v1", "Job", "backup-29481120", ["shop/CronJob/backup/app"]),
         ("postgresql.cnpg.io/v1", "Cluster", "db", ["shop/Cluster/db/app"]),
+        ("v1", "ReplicationController", "api-3", ["shop/DeploymentConfig/api/app"]),
+        ("v1", "ReplicationController", "copy", ["shop/ReplicationController/copy/app"]),
         ("v1", "Node", "ip-10-1-2-3", []),
     ],
 )
 def test_pod_is_recorded_under_its_workload(api, sample, api_version, kind, name, expected):
     pod = live_pod("other")
     pod["metadata"]["ownerReferences"][0].update(apiVersion=api_version, kind=kind, name=name)
+    pod["metadata"]["labels"]["deploymentconfig"] = "api"
     api[PODS]["items"].append(pod)
-    assert list(sample("1Mi")) == [*expected, WEB]
+    assert list(sample("1Mi")) == sorted([*expected, WEB])
 
 
 @pytest.mark.parametrize(("age", "limit"), [(10, "1Gi"), (20, None)])

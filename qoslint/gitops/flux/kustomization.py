@@ -98,7 +98,7 @@ def translate_patches(options: Fields) -> dict[str, object]:
 
 KUSTOMIZATION_GROUP = "kustomize.toolkit.fluxcd.io"
 _LOOSE_PATCH = Advice(
-    "probably an unused patch",
+    "probably a patch that no kustomization lists",
     "If it is a patch, list its file under `patches` in a kustomization.yaml, or under `exclude` "
     "in .qoslint.yaml. If Flux should apply it, add `interval`, `prune` and the `path` to deploy.",
 )

@@ -50,9 +50,7 @@ def test_a_loose_patch_is_only_listed(history):
 
     assert (status, len(report["pods"])) == (0, 1)
     text = " ".join(history.run("check").stdout.split())
-    assert (
-        f"Not checked: Kustomization flux-system/any (probably an unused patch) at {PATCH}" in text
-    )
+    assert f"flux-system/any (probably a patch that no kustomization lists) at {PATCH}" in text
     assert "list its file under `patches` in a kustomization.yaml, or under `exclude`" in text
     history.commit({"apps/pod.yaml": POD.replace("1Gi", "2Gi")})
     assert list_errors(history, "--since=HEAD~1") == []
@@ -68,7 +66,7 @@ def test_excluding_the_patch_removes_the_entry(history):
 @pytest.mark.parametrize("field", ["path: ./", "interval: 10m", "prune: false"])
 def test_one_of_the_fields_makes_it_a_kustomization(history, field):
     history.commit({PATCH: f"{HEADER % 'any'}  {field}\n"})
-    assert "unused patch" not in history.run("check", "-v").stdout
+    assert "probably a patch" not in history.run("check", "-v").stdout
 
 
 @pytest.mark.parametrize(

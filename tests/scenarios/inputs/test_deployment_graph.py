@@ -223,7 +223,7 @@ def test_inputs_of_failed_target_are_not_checked(repository, files):
 
 @slow
 def test_failed_target_may_define_the_missing_class(repository):
-    config = "clusters: [{name: east}, {name: west}]"
+    config = "clusters: [{name: east, complete: true}, {name: west, complete: true}]"
     repository.write(
         {
             **FLEET,

@@ -45,7 +45,7 @@ NO_MEMORY_EVICTION = (
 
 def find_effective_setting(evaluated: EvaluatedWorkload, edit: FieldChange) -> str | None:
     """Return what a pod gets for the setting of an edit, which may be a LimitRange's default."""
-    container = _find_container(evaluated, edit.container)
+    container = find_container(evaluated, edit.container)
     if edit.after is not None or container is None or not edit.container:
         return edit.after
     section, resource = edit.setting
@@ -53,7 +53,8 @@ def find_effective_setting(evaluated: EvaluatedWorkload, edit: FieldChange) -> s
     return None if amount is None else str(amount)
 
 
-def _find_container(evaluated: EvaluatedWorkload, name: str) -> Container | None:
+def find_container(evaluated: EvaluatedWorkload, name: str) -> Container | None:
+    """Return a container of the pod as it is after admission, or None if there is none."""
     containers = evaluated.effective.pod.containers_with_paths() if evaluated.effective else ()
     return next((container for _, container in containers if container.name == name), None)
 
@@ -76,7 +77,7 @@ def describe_setting(setting: FieldPath, value: str | None) -> str:
 
 def describe_setting_owner(evaluated: EvaluatedWorkload, edit: FieldChange) -> str:
     """Return `container 'app' of Deployment shop/web`, or only the workload for a pod's field."""
-    container = _find_container(evaluated, edit.container)
+    container = find_container(evaluated, edit.container)
     return f"{describe_container(container)} of {evaluated.label}" if container else evaluated.label
 
 

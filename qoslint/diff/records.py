@@ -255,16 +255,16 @@ class LostSettings(NamedTuple):
     """The Helm value of one of the settings, if only the charts of other releases read it now."""
 
 
-class RestoredLimit(NamedTuple):
-    """A lower default that takes the place of a limit that a change deletes."""
+class RestoredValue(NamedTuple):
+    """What replaces a deleted setting: a lower default limit or, for a CPU request, the limit."""
 
     workload: EvaluatedWorkload
     edit: FieldChange
-    """Its `after` is None if a LimitRange has the default."""
+    """Its `after` is None if the API server or a LimitRange supplies the default."""
     location: Location
-    """The line of the default or, for a LimitRange, of the container."""
+    """The line of the default or, if `after` is None, of the container."""
     deleted_from: str
-    """The file that had the limit, or "" if the change deletes or renames that file too."""
+    """The file that had the setting, or "" if the change deletes or renames that file too."""
 
 
 class NodeChange(NamedTuple):

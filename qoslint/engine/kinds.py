@@ -201,7 +201,7 @@ CHECK_KINDS = (
     CheckKind("check_upgrade", "Upgrade", subjects.collect_upgrades, requires=Input.CHANGE),
     CheckKind(
         "check_lost_settings",
-        "LostSettings | RestoredLimit | OverriddenValue",
+        "LostSettings | RestoredValue | OverriddenValue",
         subjects.collect_lost_settings,
         requires=Input.CHANGE,
     ),

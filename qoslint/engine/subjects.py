@@ -51,7 +51,7 @@ from qoslint.usage.sizing import MeasuredRequest
 if TYPE_CHECKING:
     from qoslint.diff.coverage import CoverageLoss
     from qoslint.diff.impact import ChangeSet
-    from qoslint.diff.records import LostSettings, RestoredLimit, WorkloadChange
+    from qoslint.diff.records import LostSettings, RestoredValue, WorkloadChange
     from qoslint.diff.references import BrokenReference, UndefinedVariable
     from qoslint.diff.upgrades import Upgrade
 
@@ -98,7 +98,7 @@ class ChangeInput(NamedTuple):
     upgrades: Iterable[Upgrade] = ()
     orphaned_patches: Iterable[PatchUse] = ()
     """Those that selected an object before the change, and now select none."""
-    lost_settings: Iterable[LostSettings | RestoredLimit] = ()
+    lost_settings: Iterable[LostSettings | RestoredValue] = ()
     overridden_values: Iterable[OverriddenValue] = ()
     undefined_variables: Iterable[UndefinedVariable] = ()
 

@@ -17,7 +17,7 @@ from qoslint.diff.coverage import CoverageLoss
 from qoslint.diff.fields import find_renames
 from qoslint.diff.impact import ChangeSet, group_by_cause, iter_comparison_refs
 from qoslint.diff.overview import iter_rescaled_workloads, list_pod_changes, sum_by_cluster
-from qoslint.diff.records import Comparison, LostSettings, RestoredLimit, RevisionRef, RevisionSide
+from qoslint.diff.records import Comparison, LostSettings, RestoredValue, RevisionRef, RevisionSide
 from qoslint.diff.references import (
     BrokenReference,
     ReferenceReader,
@@ -188,11 +188,11 @@ class ComparedRevisions:
             if head.selector.has_target(value.target) and files.has_written_line(file, line):
                 yield value
 
-    def _iter_lost_settings(self) -> Iterator[LostSettings | RestoredLimit]:
+    def _iter_lost_settings(self) -> Iterator[LostSettings | RestoredValue]:
         yield from self.lost_settings  # Computed only if a rule iterates.
 
     @cached_property
-    def lost_settings(self) -> list[LostSettings | RestoredLimit]:
+    def lost_settings(self) -> list[LostSettings | RestoredValue]:
         """The lost settings. The summary of an upgrade has the amounts that are merely replaced."""
         upgraded = {change.after for upgrade in self.upgrades for change in upgrade.changes}
         found = []

@@ -4,9 +4,10 @@ import json
 
 import pytest
 
-from tests.builders import build_memory_container, build_object, build_workload
+from tests.builders import build_memory_container, build_object, build_workload, format_workload
 from tests.scenarios.diff.builders import CLASS, check, list_errors
 from tests.scenarios.operators.builders import make
+from tests.usage.snapshot.builders import snapshot
 
 QUOTA = json.dumps(build_object("ResourceQuota", "team", spec={"hard": {"pods": "2"}}))
 
@@ -73,3 +74,55 @@ def test_a_stated_namespace_places_workloads_without_one(history, is_printed, se
 
     assert [item["rule"] for item in errors] == ["QOS803"] * is_trusted
     assert [item["rule"] for item in report["findings"]] == ["QOS209"] * is_trusted
+
+
+def list_quota_findings(history, *arguments):
+    _, report = check(history, *arguments)
+    return [item for item in report["findings"] if item["rule"] == "QOS803"]
+
+
+@pytest.mark.parametrize(
+    "arguments", [[], ["prod"], ["--since=HEAD~1"]], ids=["full run", "path", "change"]
+)
+@pytest.mark.parametrize(
+    ("last_line", "is_trusted"), [("", True), ('{{ fail "no" }}', False)], ids=["renders", "fails"]
+)
+def test_a_stated_namespace_places_no_workload_while_a_chart_fails(
+    history, last_line, is_trusted, arguments
+):
+    # The chart is in another namespace, so a path or a change needs it only because it may fail.
+    config = """
+clusters: [{name: prod, namespace: shop}]
+charts: [{path: backup, environments: {prod: {namespace: tools}}}]
+"""
+    history.commit(
+        {
+            ".qoslint.yaml": config,
+            "backup/Chart.yaml": "{apiVersion: v2, name: backup, version: 1.0.0}",
+            "backup/templates/backup.yaml": format_workload("backup") + last_line,
+            "prod/quota.yaml": QUOTA,
+            "prod/web.yaml": format_web(),
+        }
+    )
+    history.commit({"prod/web.yaml": format_web(replicas=3)})
+
+    assert bool(list_quota_findings(history, *arguments)) is is_trusted
+
+
+@pytest.mark.parametrize(
+    ("sections", "is_trusted"),
+    [({}, True), ({"incomplete": {"limitranges": ["jobs"]}}, False)],
+    ids=["complete", "incomplete"],
+)
+def test_a_stated_namespace_places_no_workload_beside_an_incomplete_snapshot(
+    history, sections, is_trusted
+):
+    history.commit(
+        {
+            ".qoslint.yaml": "clusters: [{name: default, namespace: shop, snapshot: live.yaml}]",
+            "live.yaml": snapshot(**sections),
+            "quota.yaml": QUOTA,
+            "web.yaml": format_web(replicas=3),
+        }
+    )
+    assert bool(list_quota_findings(history)) is is_trusted

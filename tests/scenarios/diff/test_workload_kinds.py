@@ -5,6 +5,7 @@ import json
 import pytest
 
 from tests.builders import build_container, build_object, build_pod, build_workload
+from tests.cluster.mutation.builders import kyverno, patch
 from tests.scenarios.diff.builders import check
 
 API_VERSIONS = {
@@ -102,13 +103,20 @@ def test_the_hook_blocks_the_same_edits_for_each_kind(history, edit, kind, polic
     assert errors == (beside_policy if policy else alone)
 
 
-def test_a_policy_and_a_placeholder_do_not_hide_a_request_above_its_limit(history):
-    def format_web(resources):
-        requests = resources["requests"] | {"cpu": "${CPU}"}
-        return {"web.yaml": format_kind("Deployment", resources=resources | {"requests": requests})}
+def format_with_placeholder(resources):
+    requests = resources["requests"] | {"cpu": "${CPU}"}
+    return {"web.yaml": format_kind("Deployment", resources=resources | {"requests": requests})}
 
-    before = format_web(HEALTHY) | {"policy.yaml": POLICY}
-    assert run_hook(history, before, format_web(ABOVE_LIMIT))[0] == {"QOS201"}
+
+def test_a_policy_and_a_placeholder_do_not_hide_a_request_above_its_limit(history):
+    before = format_with_placeholder(HEALTHY) | {"policy.yaml": POLICY}
+    assert run_hook(history, before, format_with_placeholder(ABOVE_LIMIT))[0] == {"QOS201"}
+
+
+def test_a_placeholder_does_not_block_a_request_whose_limit_a_policy_raises(history):
+    policy = kyverno(patch("(name): '*', resources: {limits: {memory: 1Gi}}"))
+    before = format_with_placeholder(HEALTHY) | {"policy.yaml": policy}
+    assert run_hook(history, before, format_with_placeholder(ABOVE_LIMIT))[0] == set()
 
 
 def test_a_request_above_a_default_limit_is_a_warning_beside_a_policy(history):

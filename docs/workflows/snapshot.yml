@@ -24,8 +24,8 @@ jobs:
       - name: Take the snapshots
         shell: bash
         env:
-          # One line per cluster: its name in `qoslint clusters` and in the kubeconfig, the URL of
-          # its Prometheus, and a selector if that holds other clusters too.
+          # One line per cluster: its name in `qoslint clusters --names` and in the kubeconfig, the
+          # URL of its Prometheus, and a selector if that holds other clusters too.
           CLUSTERS: |-
             prod https://prometheus.example cluster="prod"
             staging https://prometheus.staging.example

@@ -24,7 +24,7 @@ from qoslint.project.plugin_loader import load_plugins
 
 _EVERYDAY_OPTIONS = {
     "--prometheus": "Read the history of usage from Prometheus.",
-    "--cluster": "Record which cluster of `qoslint clusters` this is.",
+    "--cluster": "Name to record, from `qoslint clusters --names`.",
     "--kube-context": "kubeconfig context to use.",
     "--namespace": "Read only this namespace.",
     "--output": "File to write or refresh.",
@@ -44,7 +44,7 @@ _EVERYDAY_OPTIONS = {
     "--cluster",
     default="",
     metavar="NAME",
-    help="Record which cluster of `qoslint clusters` this is.",
+    help="Name to record, from `qoslint clusters --names`.",
 )
 @click.option("--kube-context", metavar="NAME", help="kubeconfig context to use.")
 @click.option("--kubeconfig", metavar="FILE", help="kubeconfig file to use.")

@@ -21,6 +21,7 @@ GITEA = "gitea ==1.25.5"
 OLDEST_PYTHON = "python 3.11.*"
 NEWEST_PYTHON = "python 3.15.*"
 CONTROL_PLANE = ("kubernetes-server ==1.34.3", "etcd")
+ARGO_CD = ("argocd-cli ==3.4.3", "redis-server", "kubernetes-helm ==3.19.0", "kustomize ==5.8.1")
 RENDERERS = {
     "helm-3": "kubernetes-helm ==3.19.0",
     "helm-4": "kubernetes-helm ==4.2.0",
@@ -254,6 +255,7 @@ def _install_tools(session: nox.Session) -> dict[str, str]:
         env["QOSLINT_TEST_CONTROL_PLANE"] = str(
             _install_conda(session, "control-plane", *CONTROL_PLANE)
         )
+        env["QOSLINT_TEST_ARGOCD"] = str(_install_conda(session, "argocd", *ARGO_CD))
     return env
 
 

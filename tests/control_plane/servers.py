@@ -39,10 +39,12 @@ class APIServer:
     def __init__(self, connection, token, home):
         self.token, self.home = token, home
         self.connection = connection
-        self.headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+        self.headers = {"Authorization": f"Bearer {token}"}
 
     def request(self, method, path, body=None):
-        self.connection.request(method, path, body and json.dumps(body), self.headers)
+        content_type = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        headers = self.headers | {"Content-Type": content_type}
+        self.connection.request(method, path, body and json.dumps(body), headers)
         text = self.connection.getresponse().read().decode()
         return json.loads(text) if text.startswith("{") else text
 
@@ -105,7 +107,7 @@ def run_control_plane(directory, home, feature_gates=""):
     options = {"cwd": home, "env": {"PATH": f"{Path(directory).resolve()}:{os.environ['PATH']}"}}
     (home / "tokens.csv").write_text(f"{token},admin,1,system:masters\n")
     subprocess.run(["openssl", *CERTIFICATE_ARGUMENTS.split()], check=True, **options)
-    ports = _find_free_ports("peer", "etcd", "api")
+    ports = find_free_ports("peer", "etcd", "api")
     with ExitStack() as stack, (home / "log").open("w") as log:
         processes = []
         for program, arguments in SERVER_ARGUMENTS.items():
@@ -122,7 +124,7 @@ def run_control_plane(directory, home, feature_gates=""):
         yield client
 
 
-def _find_free_ports(*names):
+def find_free_ports(*names):
     with ExitStack() as stack:
         return {
             name: stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
@@ -174,7 +176,7 @@ def run_prometheus(home, histories):
     # Each block costs a pass over the file.
     subprocess.run([*load.split(), "--max-block-duration=500h"], cwd=home, check=True)
     (home / "prometheus.yml").write_text("{}")
-    address = f"127.0.0.1:{_find_free_ports('web')['web']}"
+    address = f"127.0.0.1:{find_free_ports('web')['web']}"
     command = (
         "prometheus --config.file=prometheus.yml --storage.tsdb.path=data --log.level=error "
         f"--storage.tsdb.retention.time=1y --web.listen-address={address}"

@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from qoslint.source.document import load_yaml
+from tests.argocd.servers import build_definition
 from tests.scenarios.inputs.builders import (
     CHART,
     POD,
@@ -28,25 +29,13 @@ RESOURCES = [
     "{requests: {cpu: null, memory: 256Mi}, limits: {cpu: 100m, memory: 256Mi}}",
     "{requests: {cpu: 100m}, limits: null}",
 ]
-SCHEMA = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
-DEFINITION = {
-    "apiVersion": "apiextensions.k8s.io/v1",
-    "kind": "CustomResourceDefinition",
-    "metadata": {"name": "applications.argoproj.io"},
-    "spec": {
-        "group": "argoproj.io",
-        "scope": "Namespaced",
-        "names": {"kind": "Application", "plural": "applications"},
-        "versions": [{"name": "v1alpha1", "served": True, "storage": True, "schema": SCHEMA}],
-    },
-}
 
 
 @pytest.fixture(scope="module")
 def kubeconfig(server):
     for name in ("shop", "argocd"):
         server.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
-    server.create(DEFINITION)
+    server.create(build_definition("Application"))
     server.wait_until(
         lambda: "applications" in str(server.request("GET", "/apis/argoproj.io/v1alpha1"))
     )

@@ -132,6 +132,9 @@ ROWS = {
     "Deletes a limit, so that a lower default takes its place": in_each_layout(
         "default", "QOS011", SMALL_REQUEST.replace("memory: 1Gi", ""), SMALL_REQUEST, LIMIT_RANGE
     ),
+    "Deletes a CPU request, so that the container requests its higher limit": in_each_layout(
+        "request", "QOS011", SIZED.replace("cpu: 1", "", 1), SIZED.replace("cpu: 1", "cpu: 100m", 1)
+    ),
     "Edits a value that a later values file or patch overrides, or adds a patch that selects no "
     "object": {
         "values": (LAYERED, {"web/values-prod.yaml": LARGER}, "QOS011"),

@@ -1,12 +1,13 @@
 """The README's blocking promises for each kind with replicas, with and without a policy."""
 
 import json
+import re
 
 import pytest
 
-from tests.builders import build_container, build_object, build_pod, build_workload
+from tests.builders import build_container, build_object, build_pod, build_workload, deployment
 from tests.cluster.mutation.builders import kyverno, patch
-from tests.scenarios.diff.builders import check
+from tests.scenarios.diff.builders import check, list_errors
 
 API_VERSIONS = {
     "Deployment": "apps/v1",
@@ -117,6 +118,49 @@ def test_a_placeholder_does_not_block_a_request_whose_limit_a_policy_raises(hist
     policy = kyverno(patch("(name): '*', resources: {limits: {memory: 1Gi}}"))
     before = format_with_placeholder(HEALTHY) | {"policy.yaml": policy}
     assert run_hook(history, before, format_with_placeholder(ABOVE_LIMIT))[0] == set()
+
+
+@pytest.mark.parametrize(
+    ("namespace", "cpu", "errors"),
+    [("shop", "100m", set()), ("shop", "${CPU}", set()), ("kube-system", "100m", {"QOS201"})],
+)
+def test_autopilot_may_lower_a_request_to_its_limit(history, namespace, cpu, errors):
+    def format_web(memory):
+        # With a node selector, qoslint cannot compute what Autopilot does.
+        sizes = {"requests": {"cpu": cpu, "memory": memory}, "limits": {"memory": "400Mi"}}
+        workload = build_workload("web", namespace=namespace, nodeSelector={"a": "b"}, **sizes)
+        return {"web.yaml": json.dumps(workload, indent=1)}
+
+    config = {".qoslint.yaml": "clusters: [{name: prod, paths: [.], autopilot: true}]"}
+    assert run_hook(history, config | format_web("200Mi"), format_web("500Mi"))[0] == errors
+
+
+def test_the_comment_in_the_help_accepts_a_request_that_a_policy_corrects(history):
+    web = deployment(resources=json.dumps(ABOVE_LIMIT))
+    history.commit({"policy.yaml": POLICY, "web.yaml": web})
+    (error,) = list_errors(history)
+    (comment,) = re.findall(r"add the comment `([^`]+)` to the line", error["help"])
+
+    lines = web.split("\n")
+    lines[error["at"]["line"] - 1] += f" {comment}"
+
+    assert list_errors(history.commit({"web.yaml": "\n".join(lines)})) == []
+
+
+def test_an_exception_accepts_such_a_request_in_json(history):
+    web = format_kind("Deployment", resources=ABOVE_LIMIT, priority="")
+    (error,) = list_errors(history.commit({"policy.yaml": POLICY, "web.json": web}))
+    assert "In JSON, a string or a remote source, use `rules.exceptions`" in error["help"]
+
+    config = "rules: {exceptions: [{rule: QOS201, object: shop/Deployment/web, reason: policy}]}"
+
+    assert list_errors(history.commit({".qoslint.yaml": config})) == []
+
+
+def test_no_suppression_is_offered_without_a_policy(history):
+    web = json.dumps(build_pod("web", **ABOVE_LIMIT))
+    (error,) = list_errors(history.commit({"web.yaml": web}))
+    assert (error["rule"], "ignore[" in error["help"]) == ("QOS201", False)
 
 
 def test_a_request_above_a_default_limit_is_a_warning_beside_a_policy(history):

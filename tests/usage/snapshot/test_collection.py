@@ -181,6 +181,41 @@ def test_cpu_samples_are_pooled(kind, pods, expected):
     assert usage.build_entries({})[f"shop/{kind}/web/app"]["cpu"] == expected
 
 
+def build_namesake_pod(kind):
+    """Return a pod of a DeploymentConfig or a Rollout that is named `web`."""
+    controller, suffix, label = {
+        "DeploymentConfig": ("ReplicationController", "3", {"deploymentconfig": "web"}),
+        "Rollout": ("ReplicaSet", "7b9f8c", {"rollouts-pod-template-hash": "7b9f8c"}),
+    }[kind]
+    pod = live_pod("web")
+    pod["metadata"] |= {"name": f"web-{suffix}-m4wvn", "labels": label}
+    pod["metadata"]["ownerReferences"][0].update(kind=controller, name=f"web-{suffix}")
+    return pod
+
+
+@pytest.mark.parametrize(
+    ("kind", "former_pod", "has_deployment_pod", "owners"),
+    [
+        ("DeploymentConfig", "web-5c6d7f-b7qzt", True, ["Deployment"]),
+        ("DeploymentConfig", "web-2-b7qzt", True, ["DeploymentConfig"]),
+        ("Rollout", "web-5c6d7f-b7qzt", True, ["Deployment"]),
+        ("Rollout", "web-7b9f8c-b7qzt", True, ["Rollout"]),
+        # The Deployment may only hold the template of the Rollout, so the pod could be of either.
+        ("Rollout", "web-5c6d7f-b7qzt", False, []),
+    ],
+)
+def test_former_pod_of_two_workloads_with_one_name(kind, former_pod, has_deployment_pod, owners):
+    usage = WorkloadUsage(datetime.date.today())
+    usage.add_controller("shop", "apps", "Deployment", "web")
+    usage.add_pod(build_namesake_pod(kind))
+    if has_deployment_pod:
+        usage.add_pod(live_pod("web"))
+
+    usage.add_measurements("shop", [run_pod(former_pod, [100])])
+
+    assert list(usage.build_entries({})) == [f"shop/{owner}/web/app" for owner in owners]
+
+
 def test_only_running_pods_with_generated_names_identify_a_cluster():
     usage = WorkloadUsage(datetime.date.today())
     usage.add_pod(build_owned_pod("web-0", "StatefulSet"))

@@ -258,6 +258,12 @@ SEVERAL_SOURCES = {
         chart() | {"chart/.argocd-source.yaml": "helm: {valueFiles: [values.yaml]}"},
         Refusal('source referenced "$values"'),
     ),
+    "undefined-ref-in-capitals": Scenario(
+        application(sources=[{"path": "chart", "helm": {"valueFiles": ["$VALUES/env/prod.yaml"]}}]),
+        PROD_VALUES,
+        Refusal('source referenced "$VALUES"'),
+        difference="qoslint assumes that a script may replace a name in capitals.",
+    ),
     # Without `sources`, `$values` is an empty variable, so the path starts at the root.
     "single-source-needs-no-ref": Scenario(
         helm(**FROM_REF),
@@ -323,7 +329,7 @@ CHOICE_OF_TOOL = {
     "helm-option-without-a-chart": Scenario(
         application("app", helm={"releaseName": "shop"}),
         {"app/web.yaml": deployment()},
-        Refusal("Chart.yaml"),
+        Refusal("Chart.yaml: no such file"),
     ),
 }
 
@@ -433,7 +439,7 @@ DIRECTORIES = {
     "object-without-a-namespace": Scenario(
         application("app", namespace=""),
         {"app/web.yaml": deployment()},
-        Refusal("is missing"),
+        Refusal("Namespace for web apps/v1, Kind=Deployment is missing"),
         difference="qoslint does not report an object that gets no namespace.",
     ),
 }
@@ -477,7 +483,7 @@ KUSTOMIZE_OPTIONS = {
     "missing-component": Scenario(
         application("app", kustomize={"components": ["../absent"]}),
         kustomization(),
-        Refusal("absent"),
+        Refusal("../absent has no match"),
     ),
     "missing-component-is-ignored": Scenario(
         application(
@@ -728,7 +734,8 @@ APPLICATION_SETS = {
     ),
 }
 
-SCENARIOS = {
+# Unlike a merge of dictionaries, this call fails if two groups use one name.
+SCENARIOS = dict(
     **HELM_VALUES,
     **OVERRIDE_FILES,
     **SEVERAL_SOURCES,
@@ -738,4 +745,4 @@ SCENARIOS = {
     **HOOKS,
     **NULLS,
     **APPLICATION_SETS,
-}
+)

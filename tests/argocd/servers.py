@@ -26,13 +26,13 @@ _ARGUMENTS = {
     """,
     "redis-server": "--bind 127.0.0.1 --port {redis}",
     "argocd-repo-server": """
-        --address=127.0.0.1 --port={repo} --metrics-address=127.0.0.1 --metrics-port={repo_metrics}
+        --address=127.0.0.1 --port={repo} --metrics-address=127.0.0.1 --metrics-port=0
         --redis=127.0.0.1:{redis} --loglevel=warn
     """,
     # It has no option for the address of its metrics, which it serves on all interfaces.
     "argocd-application-controller": """
         --repo-server=127.0.0.1:{repo} --repo-server-timeout-seconds={timeout}
-        --redis=127.0.0.1:{redis} --metrics-port={metrics} --loglevel=warn
+        --redis=127.0.0.1:{redis} --metrics-port=0 --loglevel=warn
     """,
     "argocd-applicationset-controller": """
         --argocd-repo-server=127.0.0.1:{repo} --repo-server-timeout-seconds={timeout}
@@ -53,7 +53,7 @@ class ArgoCD:
 
     def __init__(self, server, programs, home, stack):
         self._server, self._home, self._stack = server, home, stack
-        self._ports = find_free_ports("git", "redis", "repo", "repo_metrics", "metrics")
+        self._ports = find_free_ports("git", "redis", "repo")
         self._processes = {}
         # `git daemon` would start git-daemon as a child, which outlives it when it is killed.
         git_programs = subprocess.check_output(["git", "--exec-path"], text=True).strip()
@@ -103,7 +103,9 @@ class ArgoCD:
     def refresh(self, application):
         name = application["metadata"]["name"]
         path = f"/apis/{API_VERSION}/namespaces/{NAMESPACE}/applications/{name}"
-        self._server.request("PATCH", path, {"metadata": {"annotations": {REFRESH: "normal"}}})
+        patch = {"metadata": {"annotations": {REFRESH: "normal"}}}
+        result = self._server.request("PATCH", path, patch)
+        assert result["kind"] != "Status", result["message"]
 
     def wait_until(self, condition, description):
         """Return the first true result of `condition`. Fail at once if a process ends."""

@@ -33,7 +33,7 @@ class Outcome(NamedTuple):
 
 @pytest.fixture(scope="module")
 def outcomes(request, tmp_path_factory):
-    """Return the outcome of each scenario that a selected test needs. No process keeps running."""
+    """Return the outcome of each scenario that a selected test needs. The servers end first."""
     control_plane = require_variable("QOSLINT_TEST_CONTROL_PLANE")
     programs = require_variable("QOSLINT_TEST_ARGOCD")
     tests = [item for item in request.session.items if item.path == request.path]
@@ -44,10 +44,12 @@ def outcomes(request, tmp_path_factory):
     ):
         repositories = {name: start_scenario(name, server, argo) for name in sorted(names)}
         deployers = wait_for_syncs(argo)
-        return {
-            name: Outcome(repository, list_workloads(name, server), list_errors(name, deployers))
-            for name, repository in repositories.items()
-        }
+        results = {}
+        for name, repository in repositories.items():
+            _, url = argo.locate_repository(name)
+            errors = list_errors(url, deployers)
+            results[name] = Outcome(repository, list_workloads(name, server), errors)
+        return results
 
 
 def start_scenario(name, server, argo):
@@ -116,9 +118,9 @@ def iter_errors(deployer):
             yield result["message"]
 
 
-def list_errors(name, deployers):
+def list_errors(url, deployers):
     """Return the errors of the Applications and ApplicationSets that use a scenario's URL."""
-    own = [item for item in deployers if f'/{name}"' in json.dumps(item["spec"])]
+    own = [item for item in deployers if json.dumps(url) in json.dumps(item["spec"])]
     return [message for item in own for message in iter_errors(item)]
 
 

@@ -60,7 +60,7 @@ def test_the_warning_hides_no_other_finding(warn, requests, limits, rule):
         pytest.param(format_web(LIMITS), format_web(ONLY_MEMORY), id="the request was the limit"),
         pytest.param(format_web(BOTH), format_web(ONLY_MEMORY, ONLY_MEMORY), id="no limit remains"),
         pytest.param(
-            format_web({"cpu": "100m", "memory": "128Mi"}), format_web({"cpu": "100m"}), id="memory"
+            format_web({"cpu": "2", "memory": "128Mi"}), format_web({"cpu": "2"}), id="memory"
         ),
     ],
 )

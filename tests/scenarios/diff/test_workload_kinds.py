@@ -121,10 +121,14 @@ def test_a_placeholder_does_not_block_a_request_whose_limit_a_policy_raises(hist
 
 
 @pytest.mark.parametrize(
-    ("namespace", "cpu", "errors"),
-    [("shop", "100m", set()), ("shop", "${CPU}", set()), ("kube-system", "100m", {"QOS201"})],
+    ("namespace", "cpu", "expected"),
+    [
+        ("shop", "100m", (set(), {"QOS201"})),
+        ("shop", "${CPU}", (set(), set())),
+        ("kube-system", "100m", ({"QOS201"}, set())),
+    ],
 )
-def test_autopilot_may_lower_a_request_to_its_limit(history, namespace, cpu, errors):
+def test_autopilot_may_lower_a_request_to_its_limit(history, namespace, cpu, expected):
     def format_web(memory):
         # With a node selector, qoslint cannot compute what Autopilot does.
         sizes = {"requests": {"cpu": cpu, "memory": memory}, "limits": {"memory": "400Mi"}}
@@ -132,14 +136,14 @@ def test_autopilot_may_lower_a_request_to_its_limit(history, namespace, cpu, err
         return {"web.yaml": json.dumps(workload, indent=1)}
 
     config = {".qoslint.yaml": "clusters: [{name: prod, paths: [.], autopilot: true}]"}
-    assert run_hook(history, config | format_web("200Mi"), format_web("500Mi"))[0] == errors
+    assert run_hook(history, config | format_web("200Mi"), format_web("500Mi")) == expected
 
 
 def test_the_comment_in_the_help_accepts_a_request_that_a_policy_corrects(history):
     web = deployment(resources=json.dumps(ABOVE_LIMIT))
     history.commit({"policy.yaml": POLICY, "web.yaml": web})
     (error,) = list_errors(history)
-    (comment,) = re.findall(r"add the comment `([^`]+)` to the line", error["help"])
+    (comment,) = re.findall(r"add `([^`]+)` to the line", error["help"])
 
     lines = web.split("\n")
     lines[error["at"]["line"] - 1] += f" {comment}"
@@ -150,7 +154,7 @@ def test_the_comment_in_the_help_accepts_a_request_that_a_policy_corrects(histor
 def test_an_exception_accepts_such_a_request_in_json(history):
     web = format_kind("Deployment", resources=ABOVE_LIMIT, priority="")
     (error,) = list_errors(history.commit({"policy.yaml": POLICY, "web.json": web}))
-    assert "In JSON, a string or a remote source, use `rules.exceptions`" in error["help"]
+    assert "as in JSON or a string, use `rules.exceptions`" in error["help"]
 
     config = "rules: {exceptions: [{rule: QOS201, object: shop/Deployment/web, reason: policy}]}"
 

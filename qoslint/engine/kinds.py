@@ -203,6 +203,7 @@ CHECK_KINDS = (
         "check_lost_settings",
         "LostSettings | RestoredValue | OverriddenValue",
         subjects.collect_lost_settings,
+        has_distinct_causes=True,
         requires=Input.CHANGE,
     ),
     DOCUMENT_CHECK,

@@ -68,6 +68,19 @@ def test_other_edits_of_a_request_get_no_such_warning(warn, before, after):
     assert "QOS011" not in warn(before, after)
 
 
+def test_each_environment_gets_its_own_limit(history):
+    files = {"base/kustomization.yaml": "resources: [web.yaml]", "base/web.yaml": format_web(BOTH)}
+    for name, cpu in {"dev": "500m", "prod": "8"}.items():
+        files[f"{name}/kustomization.yaml"] = "{resources: [../base], patches: [{path: size.yaml}]}"
+        files[f"{name}/size.yaml"] = format_web(None, {"cpu": cpu})
+    history.commit(files).commit({"base/web.yaml": format_web(ONLY_MEMORY)})
+
+    _, report = check(history, "--since=HEAD~1", "--select=QOS011")
+
+    limits = sorted(item["message"].rpartition("its ")[2] for item in report["findings"])
+    assert limits == ["limit of 500m.", "limit of 8."]
+
+
 def test_a_default_request_below_the_limit_is_not_called_the_limit(warn):
     defaults = format_limit_range(default={"cpu": "2"}, defaultRequest={"cpu": "500m"})
     before, after = format_web(BOTH, ONLY_MEMORY), format_web(ONLY_MEMORY, ONLY_MEMORY)

@@ -154,7 +154,7 @@ def test_the_comment_in_the_help_accepts_a_request_that_a_policy_corrects(histor
 def test_an_exception_accepts_such_a_request_in_json(history):
     web = format_kind("Deployment", resources=ABOVE_LIMIT, priority="")
     (error,) = list_errors(history.commit({"policy.yaml": POLICY, "web.json": web}))
-    assert "as in JSON or a string, use `rules.exceptions`" in error["help"]
+    assert "as in JSON or a string, configure `rules.exceptions`" in error["help"]
 
     config = "rules: {exceptions: [{rule: QOS201, object: shop/Deployment/web, reason: policy}]}"
 

@@ -1,13 +1,14 @@
 """What a real Argo CD does with small repositories. `test_sync.py` compares qoslint with it.
 
-To add a scenario, give it a name that is a valid namespace, and state its Application, its files,
-and what you expect of Argo CD. Then run it:
+To add a scenario, put it in one of the groups below. Give it a name that is a valid namespace, and
+state its Application, its files, and what you expect of Argo CD. This command installs the programs
+and runs one scenario:
 
-    nox -s slow -- tests/argocd -k NAME
+    nox -s slow -- tests/argocd -k later-file-wins
 
-Unless a scenario says otherwise, each chart and manifest has the Deployment `web`, which requests
-100Mi. If qoslint differs and is meant to stay so, give the reason as `difference`, and state the
-limit in the documentation.
+By default, each chart and manifest has the Deployment `web`, which requests 100Mi of memory. An
+amount such as "201Mi" is always a memory request. If qoslint's result differs and you accept that,
+pass the reason as `difference`, and add it to "Limits with Argo CD" in the documentation.
 """
 
 import json

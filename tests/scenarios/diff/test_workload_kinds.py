@@ -143,7 +143,7 @@ def test_the_comment_in_the_help_accepts_a_request_that_a_policy_corrects(histor
     web = deployment(resources=json.dumps(ABOVE_LIMIT))
     history.commit({"policy.yaml": POLICY, "web.yaml": web})
     (error,) = list_errors(history)
-    (comment,) = re.findall(r"add `([^`]+)` to the line", error["help"])
+    (comment,) = re.findall(r"add `([^`]+)` to this line", error["help"])
 
     lines = web.split("\n")
     lines[error["at"]["line"] - 1] += f" {comment}"
@@ -154,7 +154,7 @@ def test_the_comment_in_the_help_accepts_a_request_that_a_policy_corrects(histor
 def test_an_exception_accepts_such_a_request_in_json(history):
     web = format_kind("Deployment", resources=ABOVE_LIMIT, priority="")
     (error,) = list_errors(history.commit({"policy.yaml": POLICY, "web.json": web}))
-    assert "as in JSON or a string, configure `rules.exceptions`" in error["help"]
+    assert "as in JSON or a string, use `rules.exceptions`" in error["help"]
 
     config = "rules: {exceptions: [{rule: QOS201, object: shop/Deployment/web, reason: policy}]}"
 

@@ -67,6 +67,10 @@ def test_an_undefined_ref_is_an_error(list_errors, source, files):
     assert list_errors(make_sources(source, "config"), files) == [NEEDS_REF]
 
 
+def test_a_ref_that_is_written_with_its_dollar_sign_is_no_placeholder(list_errors):
+    assert list_errors(make_sources(LOCAL_CHART | {"helm": REQUIRED}, "$values")) == [NEEDS_REF]
+
+
 def test_a_single_source_needs_no_ref(list_errors):
     assert list_errors(make_application(helm=REQUIRED), VALUES) == []
 

@@ -114,3 +114,118 @@ def test_a_key_of_another_branch_keeps_the_suggestion_that_decides_its_verdict(r
         ),
     }
     assert "did you mean `watchers.resources`?" in describe_unread(repository, files)
+
+
+def build_chart(name, directory, keys, defaults=None):
+    """Return the files of a chart that has one pod for each of the `keys`."""
+    values = defaults or {}
+    files = {f"{directory}/Chart.yaml": f"{{apiVersion: v2, name: {name}, version: 1.0.0}}"}
+    for number, key in enumerate(keys):
+        parent = values
+        for step in key.split("."):
+            parent = parent.setdefault(step, {})
+        files[f"{directory}/templates/pod{number}.yaml"] = format_reader(f"pod{number}", key)
+    return files | {f"{directory}/values.yaml": json.dumps(values)}
+
+
+def nest(key, value):
+    """Return Helm values that have `value` at a dotted key."""
+    for step in reversed(key.split(".")):
+        value = {step: value}
+    return value
+
+
+def build_own_chart(keys, values, defaults=None):
+    """Return a chart named `shop`, with the values of an environment."""
+    files = build_chart("shop", "shop", keys, defaults)
+    return files | {"shop/values-prod.yaml": json.dumps(values)}
+
+
+def build_wrapper(keys, values):
+    """Return a chart that passes `values` to the chart `suite` of a third party."""
+    dependency = "{name: suite, version: 1.0.0, repository: 'https://charts.test'}"
+    metadata = f"{{apiVersion: v2, name: app, version: 1.0.0, dependencies: [{dependency}]}}"
+    files = {"app/Chart.yaml": metadata, "app/values.yaml": json.dumps({"suite": values})}
+    return files | build_chart("suite", "app/charts/suite", keys)
+
+
+@pytest.mark.parametrize("level", ["container", "deployment", "server", "shop"])
+def test_a_level_that_names_no_sidecar_keeps_its_suggestion(repository, level):
+    keys = ["indexer.resources", f"gateway.{level}.resources"]
+    text = describe_unread(repository, build_own_chart(keys, nest(f"indexer.{level}", SIZE)))
+    assert "`indexer.resources`" in text
+    assert "separate container" not in text
+
+
+def test_the_block_of_the_sidecar_under_another_parent_is_offered(repository):
+    keys = ["store.spec.resources", "manager.reloader.resources"]
+    text = describe_unread(repository, build_wrapper(keys, nest("store.spec.reloader", SIZE)))
+    assert "If `suite.manager.reloader.resources` is for the same container, move it there." in text
+    assert "`suite.store.spec.resources`" not in text
+
+
+def test_an_offered_block_that_is_set_already_is_not_overwritten(repository):
+    keys = ["store.spec.resources", "manager.reloader.resources"]
+    values = nest("store.spec.reloader", SIZE) | nest("manager.reloader", OTHER_SIZE)
+    text = describe_unread(repository, build_wrapper(keys, values))
+    assert "If `suite.manager.reloader.resources`, which is already set," in text
+    assert "move it there" not in text
+
+
+def test_the_main_container_of_a_subchart_is_not_offered(repository):
+    files = build_wrapper(["reload.spec.resources"], nest("reload.spec.alerts", SIZE))
+    files |= build_chart("alerts", "app/charts/suite/charts/alerts", ["resources"])
+    assert "No other key was found" in describe_unread(repository, files)
+
+
+def test_an_own_chart_is_not_offered_the_sidecar_of_another_workload(repository):
+    keys = ["api.resources", "web.proxy.resources"]
+    text = describe_unread(repository, build_own_chart(keys, nest("api.proxy", SIZE)))
+    assert "To apply it, edit" in text
+    assert "`web.proxy.resources`" not in text
+
+
+@pytest.mark.parametrize(
+    "limits",
+    [{"memory": "24Mi"}, {"ephemeral-storage": "1Gi", "memory": "24Mi"}],
+    ids=["memory", "ephemeral-storage"],
+)
+def test_a_name_that_the_suggestion_lacks_gets_a_caution(repository, limits):
+    values = nest("db.exporter.resources.limits", limits)
+    text = describe_unread(repository, build_own_chart(["db.resources"], values))
+    assert "`db.resources`? Do not move it there if `exporter` is a separate container." in text
+
+
+@pytest.mark.parametrize(
+    ("fields", "has_caution"), [({"port": 80}, False), ({"port": 80, "env": []}, True)]
+)
+def test_a_level_that_the_chart_reads_gets_a_caution_only_if_it_is_a_container(
+    repository, fields, has_caution
+):
+    defaults = nest("db.service", fields)
+    files = build_own_chart(["db.resources"], nest("db.service", SIZE), defaults)
+    reader = format_container(args="['--port={{ .Values.db.service.port }}']")
+    files["shop/templates/client.yaml"] = format_pod("client", reader)
+    text = describe_unread(repository, files)
+    assert "`db.resources`" in text
+    assert ("Do not move it there if `service`" in text) is has_caution
+
+
+def test_a_misspelled_name_gets_no_caution(repository):
+    files = build_own_chart(["exporter.resources"], {"exportr": SIZE})
+    text = describe_unread(repository, files)
+    assert "did you mean `exporter.resources`?" in text
+    assert "separate container" not in text
+
+
+@pytest.mark.parametrize(
+    ("key", "value"), [("priorityClassName", "high"), ("persistence.size", "1Gi")]
+)
+def test_a_setting_of_the_whole_pod_gets_no_caution(repository, key, value):
+    defaults = nest(f"db.{key}", value)
+    files = build_own_chart([], nest(f"db.exporter.{key}", value), defaults)
+    reader = format_container(args="['{{ .Values.db." + key + " }}']")
+    files["shop/templates/db.yaml"] = format_pod("db", reader)
+    text = describe_unread(repository, files)
+    assert f"did you mean `db.{key}`?" in text
+    assert "separate container" not in text

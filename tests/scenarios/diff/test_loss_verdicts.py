@@ -450,6 +450,12 @@ def test_a_slip_is_one_finding_that_says_how_to_undo_it(check, name, advice):
     assert advice in finding["help"]
 
 
+def test_the_caution_about_a_sidecar_leaves_the_advice_to_move_a_block_back(check):
+    [finding] = check(HELM | {"web/prod.yaml": SIZED}, {"web/prod.yaml": indent("agent", SIZED)})
+    assert "Do not move it there if `agent` is a separate container." in finding["message"]
+    assert "back out of `agent`" in finding["help"]
+
+
 @pytest.mark.parametrize("severity", ["warning", "note"])
 def test_a_configured_severity_of_the_cause_covers_the_loss(check, severity):
     before, after, _ = ACCIDENTS["misspelled key with an anchor"]

@@ -3,6 +3,7 @@
 import datetime
 import json
 import threading
+from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
@@ -12,7 +13,7 @@ from qoslint.source.document import load_yaml
 from qoslint.usage.snapshot.kubectl import Kubectl, RequestError
 from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus
-from qoslint.usage.snapshot.usage import ContainerUsage, UsageHistory, WorkloadUsage
+from qoslint.usage.snapshot.usage import ContainerUsage, OomKill, UsageHistory, WorkloadUsage
 from tests.builders import build_object, deployment
 from tests.usage.snapshot.builders import days_ago, live_node, live_pod, snapshot
 
@@ -21,6 +22,7 @@ METRICS = "/apis/metrics.k8s.io/v1beta1/pods?limit=500"
 SYSTEM = "/api/v1/namespaces/kube-system"
 VPA_API = "/apis/autoscaling.k8s.io/v1"
 WEB = "shop/Deployment/web/app"
+ROLLOUT = "shop/Rollout/web/app"
 FILE = "qoslint-snapshot.yaml"
 
 
@@ -198,10 +200,10 @@ def build_namesake_pod(kind):
     [
         ("DeploymentConfig", "web-5c6d7f-b7qzt", True, ["Deployment"]),
         ("DeploymentConfig", "web-2-b7qzt", True, ["DeploymentConfig"]),
-        ("Rollout", "web-5c6d7f-b7qzt", True, ["Deployment"]),
-        ("Rollout", "web-7b9f8c-b7qzt", True, ["Rollout"]),
-        # The Deployment may only hold the template of the Rollout, so the pod could be of either.
-        ("Rollout", "web-5c6d7f-b7qzt", False, []),
+        ("Rollout", "web-5c6d7f-b7qzt", True, ["Deployment", "Rollout"]),
+        ("Rollout", "web-7b9f8c-b7qzt", True, ["Deployment", "Rollout"]),
+        # A Deployment without pods may only hold the template of the Rollout.
+        ("Rollout", "web-5c6d7f-b7qzt", False, ["Rollout"]),
     ],
 )
 def test_former_pod_of_two_workloads_with_one_name(kind, former_pod, has_deployment_pod, owners):
@@ -214,6 +216,52 @@ def test_former_pod_of_two_workloads_with_one_name(kind, former_pod, has_deploym
     usage.add_measurements("shop", [run_pod(former_pod, [100])])
 
     assert list(usage.build_entries({})) == [f"shop/{owner}/web/app" for owner in owners]
+
+
+@pytest.fixture
+def migration():
+    """A collector with a Deployment and a Rollout named `web`, and the names of their pods."""
+    usage = WorkloadUsage(datetime.date.today())
+    pods = [live_pod("web"), build_namesake_pod("Rollout")]
+    for pod in pods:
+        usage.add_pod(pod)
+    return usage, [pod["metadata"]["name"] for pod in pods]
+
+
+def test_former_pod_of_a_deployment_or_rollout_adds_its_peak_but_no_days_or_cpu(migration):
+    usage, (deployment_pod, rollout_pod) = migration
+    name, container, idle = run_pod("web-5c6d7f-b7qzt", [10] * 5000)
+    former = name, container, replace(idle, memory=896 * 2**20)
+    current = [
+        run_pod(deployment_pod, [200] * 131, first_step=5000),
+        run_pod(rollout_pod, [900] * 131, first_step=5000),
+    ]
+
+    usage.add_measurements("shop", [former, *current])
+
+    assert usage.build_entries({}) == {
+        WEB: {"memory": "896Mi", "cpu": "200m", "days": 1},
+        ROLLOUT: {"memory": "896Mi", "cpu": "900m", "days": 1},
+    }
+
+
+def test_former_pod_of_a_deployment_or_rollout_adds_its_oom_kills_to_both(migration):
+    usage, _ = migration
+    today = datetime.date.today().isoformat()
+
+    usage.add_measurements("shop", [], [("web-5c6d7f-b7qzt", "app", OomKill(2**30, today, 3))])
+
+    kills = {"oomKills": 3, "oomKilled": today, "oomLimit": "1Gi"}
+    assert usage.build_entries({}) == {WEB: kills, ROLLOUT: kills}
+
+
+def test_former_pod_of_a_rollout_alone_adds_its_days_and_cpu():
+    usage = WorkloadUsage(datetime.date.today())
+    usage.add_pod(build_namesake_pod("Rollout"))
+
+    usage.add_measurements("shop", [run_pod("web-5c6d7f-b7qzt", [900] * 131)])
+
+    assert usage.build_entries({}) == {ROLLOUT: {"memory": "1Mi", "cpu": "900m", "days": 1}}
 
 
 def test_only_running_pods_with_generated_names_identify_a_cluster():

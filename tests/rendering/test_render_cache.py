@@ -175,11 +175,12 @@ webhooks:
     assert base64.b64encode(CANARY.encode())[:-4] not in cached
 
 
-def test_cluster_secret_is_cached_without_its_data(repository, run):
+@pytest.mark.parametrize(("name", "is_registered"), [("east", True), ("cluster-NAME", False)])
+def test_cluster_secret_is_cached_without_its_data(repository, run, name, is_registered):
     objects = f"""
         apiVersion: v1
         kind: Secret
-        metadata: {{name: east, labels: {{argocd.argoproj.io/secret-type: cluster}}}}
+        metadata: {{name: {name}, labels: {{argocd.argoproj.io/secret-type: cluster}}}}
         stringData: {{name: east-production, server: 'https://east.test', config: {CANARY}}}
         ---
         apiVersion: argoproj.io/v1alpha1
@@ -195,7 +196,8 @@ def test_cluster_secret_is_cached_without_its_data(repository, run):
     run()
     result, started = run()
     assert started == 0
-    assert "east-production" in result.report.clusters
+    assert ("east-production" in result.report.clusters) is is_registered
+    assert CANARY not in repr(result.report)
     cached = b"".join(file.read_bytes() for file in run.directory.iterdir())
     assert CANARY.encode() not in cached
 

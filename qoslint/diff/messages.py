@@ -75,10 +75,10 @@ def describe_setting(setting: FieldPath, value: str | None) -> str:
     return f"the {name} {value}" if len(setting) == 1 else f"a {name} of {value}"
 
 
-def describe_setting_owner(evaluated: EvaluatedWorkload, edit: FieldChange) -> str:
-    """Return `container 'app' of Deployment shop/web`, or only the workload for a pod's field."""
+def describe_setting_owner(evaluated: EvaluatedWorkload, edit: FieldChange, label: str) -> str:
+    """Return `container 'app' of LABEL`, or only the workload's `label` for a pod's field."""
     container = find_container(evaluated, edit.container)
-    return f"{describe_container(container)} of {evaluated.label}" if container else evaluated.label
+    return f"{describe_container(container)} of {label}" if container else label
 
 
 def describe_replacements(evaluated: EvaluatedWorkload, edits: Iterable[FieldChange]) -> list[str]:
@@ -89,7 +89,7 @@ def describe_replacements(evaluated: EvaluatedWorkload, edits: Iterable[FieldCha
         for edit in same:
             now = describe_setting(edit.setting, find_effective_setting(evaluated, edit))
             parts.append(f"{now} (it was {edit.before})")
-        owner = capitalize_first(describe_setting_owner(evaluated, same[0]))
+        owner = capitalize_first(describe_setting_owner(evaluated, same[0], evaluated.label))
         lines.append(f"{owner} now has {join_with_and(parts)}")
     return lines
 

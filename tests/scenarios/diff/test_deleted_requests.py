@@ -81,6 +81,27 @@ def test_each_environment_gets_its_own_limit(history):
     assert limits == ["limit of 500m.", "limit of 8."]
 
 
+@pytest.mark.parametrize(
+    "after",
+    [format_web(ONLY_MEMORY), format_web(BOTH, ONLY_MEMORY)],
+    ids=["request", "limit"],
+)
+def test_equal_amounts_in_several_environments_give_one_finding(history, after):
+    files = {
+        "base/kustomization.yaml": "resources: [web.yaml, bounds.yaml]",
+        "base/web.yaml": format_web(BOTH),
+        "base/bounds.yaml": format_limit_range(default={"cpu": "500m"}),
+    }
+    for name in ("dev", "staging", "prod"):
+        files[f"{name}/kustomization.yaml"] = f"{{resources: [../base], namespace: {name}}}"
+    history.commit(files).commit({"base/web.yaml": after})
+
+    _, report = check(history, "--since=HEAD~1", "--select=QOS011")
+
+    (finding,) = report["findings"]
+    assert len(finding["objects"]) == 3
+
+
 def test_a_default_request_below_the_limit_is_not_called_the_limit(warn):
     defaults = format_limit_range(default={"cpu": "2"}, defaultRequest={"cpu": "500m"})
     before, after = format_web(BOTH, ONLY_MEMORY), format_web(ONLY_MEMORY, ONLY_MEMORY)

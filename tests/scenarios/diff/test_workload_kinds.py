@@ -143,7 +143,7 @@ def test_the_comment_in_the_help_accepts_a_request_that_a_policy_corrects(histor
     web = deployment(resources=json.dumps(ABOVE_LIMIT))
     history.commit({"policy.yaml": POLICY, "web.yaml": web})
     (error,) = list_errors(history)
-    (comment,) = re.findall(r"add `([^`]+)` to this line", error["help"])
+    (comment,) = re.findall(r"add `([^`]+)` to the request", error["help"])
 
     lines = web.split("\n")
     lines[error["at"]["line"] - 1] += f" {comment}"

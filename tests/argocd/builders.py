@@ -64,6 +64,12 @@ def list_generator(*elements):
     return {"list": {"elements": list(elements)}}
 
 
+def template_generator(element, **options):
+    """Return a list generator whose own `template` sets only the given Helm options."""
+    template = {"metadata": {}, "spec": {"source": {"helm": options}}}
+    return {"list": {"elements": [element], "template": template}}
+
+
 def git_generator(**fields):
     return {"git": {"repoURL": URL, "revision": "HEAD", **fields}}
 

@@ -29,6 +29,7 @@ from tests.argocd.builders import (
     memory_patch,
     parameter,
     requests,
+    template_generator,
     values,
 )
 
@@ -683,6 +684,41 @@ APPLICATION_SETS = {
         ),
         {f"apps/{name}/app.yaml": deployment(name) for name in ("a", "b", "c")},
         {"a": DEFAULT, "c": DEFAULT},
+    ),
+    "git-directories-generator-skips-hidden": Scenario(
+        application_set(
+            git_generator(directories=[{"path": "*/*"}]),
+            application("{{path}}", name=NAME + "-{{path.basenameNormalized}}"),
+        ),
+        {
+            "apps/a/app.yaml": deployment("a"),
+            "apps/.b/app.yaml": deployment("b"),
+            ".old/c/app.yaml": deployment("c"),
+        },
+        {"a": DEFAULT},
+    ),
+    "git-files-generator-enters-hidden": Scenario(
+        application_set(git_generator(files=[{"path": "env/*/size.yaml"}]), SIZED_BY_MEMORY),
+        chart() | {"env/.prod/size.yaml": "memory: 201Mi"},
+        {"web": requests("201Mi")},
+    ),
+    # The generator's list replaces the other, and its empty name counts as not set.
+    "generator-template-wins": Scenario(
+        application_set(
+            template_generator(SMALL, parameters=[parameter("{{memory}}")], releaseName=""),
+            helm(parameters=[CPU_PARAMETER], releaseName="shop"),
+        ),
+        chart(name="{{ .Release.Name }}"),
+        {"shop": requests("201Mi")},
+    ),
+    "generator-template-replaces-values-object": Scenario(
+        application_set(
+            template_generator(SMALL, valuesObject={"resources": requests("{{memory}}")}),
+            helm(valuesObject={"resources": {"requests": {"cpu": "50m"}}}),
+        ),
+        chart(),
+        {"web": requests("201Mi")},
+        difference="qoslint merges the `valuesObject` of the two templates.",
     ),
     "merge-generator": Scenario(
         application_set(

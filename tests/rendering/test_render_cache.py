@@ -193,11 +193,11 @@ def test_cluster_secret_is_cached_without_its_data(repository, run, name, is_reg
     repository.write(
         {**OVERLAY, "argo/all.yaml": objects, "argo/kustomization.yaml": "resources: [all.yaml]"}
     )
-    run()
+    first, _ = run()
     result, started = run()
     assert started == 0
     assert ("east-production" in result.report.clusters) is is_registered
-    assert CANARY not in repr(result.report)
+    assert CANARY not in repr(first.report)
     cached = b"".join(file.read_bytes() for file in run.directory.iterdir())
     assert CANARY.encode() not in cached
 

@@ -211,6 +211,19 @@ def test_a_level_that_the_chart_reads_gets_a_caution_only_if_it_is_a_container(
     assert ("Do not move it there if `service`" in text) is has_caution
 
 
+def test_the_caution_names_the_innermost_level(repository):
+    files = build_own_chart(["db.resources"], nest("db.sidecars.exporter", SIZE))
+    assert "Do not move it there if `exporter`" in describe_unread(repository, files)
+
+
+def test_a_part_of_a_block_is_not_offered_a_whole_block(repository):
+    values = nest("store.reloader.resources.limits", {"nvidia.com/gpu": 1})
+    files = build_wrapper(["manager.reloader.resources"], values)
+    reader = format_container("{requests: {{ toJson .Values.store.reloader.resources.requests }} }")
+    files["app/charts/suite/templates/store.yaml"] = format_pod("store", reader)
+    assert "`suite.manager.reloader.resources`" not in describe_unread(repository, files)
+
+
 def test_a_misspelled_name_gets_no_caution(repository):
     files = build_own_chart(["exporter.resources"], {"exportr": SIZE})
     text = describe_unread(repository, files)

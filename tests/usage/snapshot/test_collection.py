@@ -255,6 +255,20 @@ def test_former_pod_of_a_deployment_or_rollout_adds_its_oom_kills_to_both(migrat
     assert usage.build_entries({}) == {WEB: kills, ROLLOUT: kills}
 
 
+@pytest.mark.parametrize(
+    ("pod", "entry"), [(live_pod("web"), WEB), (build_namesake_pod("Rollout"), ROLLOUT)]
+)
+def test_the_only_workload_with_a_pod_does_not_get_the_history_of_the_other(pod, entry):
+    usage = WorkloadUsage(datetime.date.today())
+    usage.add_controller("shop", "apps", "Deployment", "web")
+    usage.add_controller("shop", "argoproj.io", "Rollout", "web")
+    usage.add_pod(pod)
+
+    usage.add_measurements("shop", [run_pod("web-5c6d7f-b7qzt", [900] * 2000)])
+
+    assert usage.build_entries({}) == {entry: {"memory": "1Mi", "sample": True}}
+
+
 def test_former_pod_of_a_rollout_alone_adds_its_days_and_cpu():
     usage = WorkloadUsage(datetime.date.today())
     usage.add_pod(build_namesake_pod("Rollout"))

@@ -38,31 +38,31 @@ _Lookup: TypeAlias = Callable[[FieldPath], FieldPath | None]
 def adjust_sidecar_advice(
     loaded: LoadedRelease, unread: UnreadKey, effective: Iterable[FieldPath], find_occupant: _Lookup
 ) -> UnreadKey:
-    """Return `unread` with advice that is safe for a sidecar, given the keys with an effect."""
+    """Return `unread` with safe advice. `effective` has the keys that reach the output."""
     scope, chart = find_scope(loaded.prepared.tree, unread.name)
     block = find_block(unread.name)
     names = [step for step in block[len(scope) : -1] if _may_name_sidecar(step, chart.name)]
-    if names and block[-2] in names and (others := _list_other_blocks(loaded, block, effective)):
+    if names and block[-2] in names and (blocks := _list_similar_blocks(loaded, block, effective)):
         unread = _keep_keys_with_step(unread, block[-2])
         advice = unread.suggestions, unread.alternatives, unread.open_keys, unread.occupied_keys
-        if unread.name == block and not any(advice):  # A part of a block cannot move to a block.
-            unread = _offer_blocks(loaded, unread, others, find_occupant)
+        if unread.name == block and not any(advice):  # Only a whole block can move to one.
+            unread = _offer_blocks(loaded, unread, blocks, find_occupant)
 
     for name in reversed(names):
         parent = block[: block.index(name, len(scope)) + 1]
         is_omitted = not all(has_similar_step(key, name) for key in unread.suggestions)
-        if is_omitted and not _holds_other_settings(loaded, parent, scope):
+        if is_omitted and not _has_other_settings(loaded, parent, scope):
             return unread._replace(omitted_name=str(name))
     return unread
 
 
 def _may_name_sidecar(step: str | int, chart_name: str) -> bool:
-    name, own_name = ("".join(split_words((item,))) for item in (step, chart_name))
-    is_main = name in {*MAIN_COMPONENTS, *_MANIFEST_PARTS, own_name}
-    return bool(get_component((step,))) and not is_main
+    name, chart = ("".join(split_words((item,))) for item in (step, chart_name))
+    other_levels = {*MAIN_COMPONENTS, *_MANIFEST_PARTS, chart}
+    return bool(get_component((step,))) and name not in other_levels
 
 
-def _list_other_blocks(
+def _list_similar_blocks(
     loaded: LoadedRelease, block: FieldPath, effective: Iterable[FieldPath]
 ) -> list[FieldPath]:
     """Return the blocks that end as `block` does, including those that its chart switches off."""
@@ -97,8 +97,8 @@ def _offer_blocks(
     )
 
 
-def _holds_other_settings(loaded: LoadedRelease, key: FieldPath, scope: FieldPath) -> bool:
-    """Return whether the chart reads a key such as `service`, which configures no container."""
+def _has_other_settings(loaded: LoadedRelease, key: FieldPath, scope: FieldPath) -> bool:
+    """Return whether the chart reads a key, such as `service`, that configures no container."""
     component = find_component(loaded.merged, (*key, "resources"), scope)
     is_container = component is not None and component.key == key
     return loaded.reads.count_named_steps(key) == len(key) and not is_container

@@ -729,7 +729,10 @@ SIZED = "resources: {limits: {memory: 64Mi}}\n"
 @pytest.mark.parametrize(
     ("values", "expected"),
     [
-        (nest("api:", SIZED), ["; did you mean `resources`?"]),
+        (
+            nest("api:", SIZED),
+            ["; did you mean `resources`? Do not move it there if `api` is a separate container."],
+        ),
         (nest("proxy:", SIZED), [", because no template reads it."]),
         (nest("autoscaling:", SIZED), ["; did you mean `resources`?"]),
         (nest("autoscaling:", SIZED) + SIZED, []),

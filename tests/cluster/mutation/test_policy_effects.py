@@ -92,7 +92,8 @@ def test_kyverno_changes_templates_before_defaulting(kind, autogen, request_, ad
             "exclude: {all: [{resources: {kinds: [Pod]}}, {resources: {namespaces: [b]}}]}",
             DEFAULTED,
         ),
-        ("exclude: {resources: {names: ['web-*']}}", UNKNOWN),
+        ("exclude: {resources: {names: ['p-*']}}", UNKNOWN),
+        ("exclude: {resources: {names: ['web-*']}}", DEFAULTED),
         ("exclude: {clusterRoles: [admin]}", UNKNOWN),
         ("preconditions: [{key: '{{request.operation}}', operator: In, value: CREATE}]", DEFAULTED),
         ("preconditions: {all: [{key: '{{ x }}', operator: Equals, value: a}]}", UNKNOWN),
@@ -100,6 +101,45 @@ def test_kyverno_changes_templates_before_defaulting(kind, autogen, request_, ad
 )
 def test_kyverno_exclusions_and_preconditions(extra, expected, admit):
     assert describe(admit(kyverno(extra=extra), flow_workload())) == expected
+
+
+def kyverno_for_names(*patterns):
+    return kyverno().replace("kinds: [Pod]", f"kinds: [Pod], names: {json.dumps(patterns)}")
+
+
+@pytest.mark.parametrize(
+    ("name", "patterns", "expected"),
+    [
+        ("web", ["export-*"], UNCHANGED),
+        ("web", ["website-*"], UNCHANGED),
+        ("web", ["export-?", "import"], UNCHANGED),
+        ("web", ["export-*", "web-*"], UNKNOWN),
+        ("web", ["w*"], UNKNOWN),
+        ("web", ["w?b-*"], UNKNOWN),
+        ("web", ["*-export"], UNKNOWN),
+        ("web", ["web-5d8f-*"], UNKNOWN),
+        ("web", ["${PREFIX}-*"], UNKNOWN),
+        ("'${NAME}'", ["export-*"], UNKNOWN),
+    ],
+)
+def test_kyverno_name_pattern_is_compared_with_the_start_of_a_generated_name(
+    name, patterns, expected, admit
+):
+    workload = flow_workload().replace("name: p,", f"name: {name},")
+    assert describe(admit(kyverno_for_names(*patterns), workload)) == expected
+
+
+def test_kyverno_name_pattern_may_match_the_pods_of_an_operator(admit):
+    spec = "instances: 1, resources: {limits: {memory: 1Gi}}"
+    database = flow_object("postgresql.cnpg.io/v1", "Cluster", spec)
+    assert describe(admit(database)) != UNKNOWN
+    assert describe(admit(kyverno_for_names("export-*"), database)) == UNKNOWN
+
+
+def test_kyverno_rule_for_other_names_does_not_excuse_a_rejection(admit):
+    limits = flow_object("v1", "LimitRange", "limits: [{type: Container, max: {memory: 512Mi}}]")
+    workload = flow_workload("limits: {memory: 1Gi}")
+    assert describe(admit(kyverno_for_names("export-*"), limits, workload)) == REJECTED
 
 
 def condition(path, operator, value):

@@ -31,12 +31,12 @@ def print_value(name, otherwise=""):
 class Release:
     """A chart whose packaged dependency `store` has the pod."""
 
-    def __init__(self, repository, setup, server, values, template=POD):
+    def __init__(self, repository, setup, server, values, template=POD, defaults=EMPTY_BLOCKS):
         self._repository, self._values = repository, json.loads(json.dumps({"store": values}))
         metadata = "{apiVersion: v2, name: %s, version: 1.0.0}"
         files = {
             "store/Chart.yaml": metadata % "store",
-            "store/values.yaml": json.dumps(EMPTY_BLOCKS),
+            "store/values.yaml": json.dumps(defaults),
             "store/templates/pod.yaml": template % (setup, server),
         }
         repository.write_file("charts/store-1.0.0.tgz").write_bytes(pack(files))

@@ -213,6 +213,22 @@ def test_advice_names_every_field_that_differs(repository, target, advice):
     assert advice in finding.help
 
 
+def test_patch_that_was_copied_from_a_neighbor_may_have_the_wrong_target(repository):
+    files = {
+        "kustomization.yaml": "resources: [cart, search]",
+        "cart/kustomization.yaml": "resources: [a.yaml]",
+        "cart/a.yaml": deployment("cart"),
+        "search/kustomization.yaml": f"resources: [a.yaml]\npatches: [{patch_for('cart')}]",
+        "search/a.yaml": deployment("search"),
+    }
+    [finding] = list_findings(repository.write(files).check(), "QOS712")
+    assert finding.help.startswith(
+        "The nearest object is Deployment cart, which is added or renamed at another stage of the "
+        "build. If the patch is meant for it, move the patch to that stage. Otherwise, correct "
+        "`target`."
+    )
+
+
 def test_patch_of_a_workload_is_not_redirected_to_an_object_without_pods(repository):
     content = f"resources: [a.yaml]\npatches: [{patch_for('web')}]"
     namespace = "{apiVersion: v1, kind: Namespace, metadata: {name: web}}"

@@ -172,6 +172,21 @@ def test_quota_names_the_block_of_a_chart_without_a_preset(repository, findings)
     assert finding["help"].endswith("The Helm value to set is `store.setup.resources`.")
 
 
+def test_default_limit_names_the_block_of_a_default_request(repository, findings):
+    defaults = {"server": {"resources": {"requests": {"cpu": "1"}}}}
+    release = Release(repository, "{}", print_value("server.resources"), {}, defaults=defaults)
+    limits = [{"type": "Container", "default": {"cpu": "200m"}}]
+    release.add_policy({"kind": "LimitRange", "spec": {"limits": limits}})
+
+    [finding] = findings({}, rule="QOS202")
+    assert finding["help"] == (
+        "Set limits.cpu to at least 1, or lower the request. "
+        "The Helm value to set is `store.server.resources`."
+    )
+    release.set_values({"store.server.resources.limits.cpu": "1"})
+    assert findings({}, rule="QOS202") == []
+
+
 def test_entries_of_a_list_have_their_own_amounts(repository, qoslint):
     pods = "{{ range $name := list `a` `b` }}{{ with $ }}\n---\n%s{{ end }}{{ end }}"
     template = pods % POD.replace("name: store", "name: {{ $name }}")

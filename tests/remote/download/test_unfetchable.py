@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.builders import pod
 from tests.remote.download.builders import application, chart
 
 pytestmark = pytest.mark.slow
@@ -35,6 +36,22 @@ spec:
   chart:
     spec: {chart: web, version: "${VERSION}", sourceRef: {kind: HelmRepository, name: charts}}
 """
+APPLICATION_SET = """\
+apiVersion: argoproj.io/v1alpha1
+kind: ApplicationSet
+metadata: {name: web}
+spec:
+  generators:
+    - matrix:
+        generators:
+          - clusters: {selector: {matchLabels: {stage: prod}}}
+          - git: {repoURL: "{{metadata.annotations.repository}}", directories: [{path: "apps/*"}]}
+  template:
+    metadata: {name: "web-{{name}}"}
+    spec:
+      source: {repoURL: "{{metadata.annotations.repository}}", path: "{{path}}"}
+      destination: {server: "{{server}}", namespace: shop}
+"""
 
 
 def test_version_from_a_secret_has_a_remedy_that_works(project, server):
@@ -55,3 +72,17 @@ def test_version_from_a_secret_has_a_remedy_that_works(project, server):
 
     project.write({"flux.yaml": KUSTOMIZATION % "{VERSION: 1.0.0}"})
     assert project.classes("--fetch") == {"shop-web": "BestEffort"}
+
+
+def test_url_from_an_undeclared_cluster_has_a_remedy_that_works(repository):
+    url = "https://example.com/deploy"
+    files = {"set.yaml": APPLICATION_SET, "apps/web/pod.yaml": pod("web")}
+    repository.write({".git/config": f'[remote "origin"]\n\turl = {url}\n', **files})
+    [finding] = (item for item in repository.check().findings if item.rule == "QOS902")
+    assert "For an ApplicationSet, add the cluster's `labels` and `annotations`" in finding.help
+
+    cluster = f"{{name: prod, labels: {{stage: prod}}, annotations: {{repository: '{url}'}}}}"
+    repository.write({".qoslint.yaml": f"clusters: [{cluster}]"})
+    assert "QOS902" not in [item.rule for item in repository.check().findings]
+    pods = {item["name"]: item["pods"] for item in repository.facts()["clusters"]}
+    assert [item["namespace"] for item in pods["prod"]] == ["shop"]

@@ -17,6 +17,7 @@ DEFAULTS = """\
 server: {spec: {resources: {}}}
 serverManager: {image: manager, watcher: {resources: {}}}
 """
+CAUTION = "is a separate container, first check that the new key sizes that container"
 
 
 def format_reader(name, key):
@@ -154,7 +155,7 @@ def test_a_level_that_names_no_sidecar_keeps_its_suggestion(repository, level):
     keys = ["indexer.resources", f"gateway.{level}.resources"]
     text = describe_unread(repository, build_own_chart(keys, nest(f"indexer.{level}", SIZE)))
     assert "`indexer.resources`" in text
-    assert "separate container" not in text
+    assert CAUTION not in text
 
 
 def test_the_block_of_the_sidecar_under_another_parent_is_offered(repository):
@@ -193,7 +194,7 @@ def test_an_own_chart_is_not_offered_the_sidecar_of_another_workload(repository)
 def test_a_name_that_the_suggestion_lacks_gets_a_caution(repository, limits):
     values = nest("db.exporter.resources.limits", limits)
     text = describe_unread(repository, build_own_chart(["db.resources"], values))
-    assert "`db.resources`? Do not move it there if `exporter` is a separate container." in text
+    assert f"`db.resources`? If `exporter` {CAUTION}, and not the main one." in text
 
 
 @pytest.mark.parametrize(
@@ -208,12 +209,56 @@ def test_a_level_that_the_chart_reads_gets_a_caution_only_if_it_is_a_container(
     files["shop/templates/client.yaml"] = format_pod("client", reader)
     text = describe_unread(repository, files)
     assert "`db.resources`" in text
-    assert ("Do not move it there if `service`" in text) is has_caution
+    assert (f"If `service` {CAUTION}" in text) is has_caution
 
 
 def test_the_caution_names_the_innermost_level(repository):
     files = build_own_chart(["db.resources"], nest("db.sidecars.exporter", SIZE))
-    assert "Do not move it there if `exporter`" in describe_unread(repository, files)
+    assert f"If `exporter` {CAUTION}" in describe_unread(repository, files)
+
+
+def test_the_caution_allows_the_move_to_a_key_that_sidecars_share(repository):
+    values = nest("sidecar.themes", SIZE)
+    text = describe_unread(repository, build_wrapper(["resources", "sidecar.resources"], values))
+    assert f"did you mean `suite.sidecar.resources`? If `themes` {CAUTION}" in text
+    assert "Do not move" not in text
+
+
+def test_a_repeated_name_is_preferred_to_the_sidecar_beside_it(repository):
+    keys = ["store.store.resources", "store.controller.resources"]
+    text = describe_unread(repository, build_wrapper(keys, nest("store", SIZE)))
+    assert "did you mean `suite.store.store.resources`?" in text
+
+
+def test_a_repeated_name_only_breaks_a_tie(repository):
+    keys = ["worker.resources", "worker.worker.resources"]
+    values = nest("worker.resource", SIZE["resources"])
+    text = describe_unread(repository, build_own_chart(keys, values))
+    assert "did you mean `worker.resources`?" in text
+
+
+def build_chart_with_claim(values):
+    """Return a chart that copies `store.storage.volumeClaimTemplate` to its output."""
+    defaults = nest("store.storage.volumeClaimTemplate.spec.resources.requests.storage", "1Gi")
+    files = build_own_chart(["store.resources"], {"store": values}, defaults)
+    files["shop/templates/claim.yaml"] = (
+        "apiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {name: data}\n"
+        "spec: {{ toJson .Values.store.storage.volumeClaimTemplate.spec }}"
+    )
+    return files
+
+
+def test_a_memory_request_is_not_sent_to_a_volume_claim(repository):
+    values = nest("resourceSpec.requests.memory", "300Mi")
+    text = describe_unread(repository, build_chart_with_claim(values))
+    assert "`store.resources.requests`" in text
+    assert "volumeClaimTemplate" not in text
+
+
+def test_a_volume_size_is_still_sent_to_a_volume_claim(repository):
+    values = nest("storage.resources.requests.storage", "3Gi")
+    text = describe_unread(repository, build_chart_with_claim(values))
+    assert "`store.storage.volumeClaimTemplate.spec.resources" in text
 
 
 def test_a_part_of_a_block_is_not_offered_a_whole_block(repository):
@@ -228,7 +273,7 @@ def test_a_misspelled_name_gets_no_caution(repository):
     files = build_own_chart(["exporter.resources"], {"exportr": SIZE})
     text = describe_unread(repository, files)
     assert "did you mean `exporter.resources`?" in text
-    assert "separate container" not in text
+    assert CAUTION not in text
 
 
 @pytest.mark.parametrize(
@@ -241,4 +286,4 @@ def test_a_setting_of_the_whole_pod_gets_no_caution(repository, key, value):
     files["shop/templates/db.yaml"] = format_pod("db", reader)
     text = describe_unread(repository, files)
     assert f"did you mean `db.{key}`?" in text
-    assert "separate container" not in text
+    assert CAUTION not in text

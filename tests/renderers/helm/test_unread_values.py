@@ -731,7 +731,10 @@ SIZED = "resources: {limits: {memory: 64Mi}}\n"
     [
         (
             nest("api:", SIZED),
-            ["; did you mean `resources`? Do not move it there if `api` is a separate container."],
+            [
+                "; did you mean `resources`? If `api` is a separate container, "
+                "first check that the new key sizes that container, and not the main one."
+            ],
         ),
         (nest("proxy:", SIZED), [", because no template reads it."]),
         (nest("autoscaling:", SIZED), ["; did you mean `resources`?"]),

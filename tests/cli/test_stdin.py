@@ -175,7 +175,8 @@ def test_whole_repository_can_be_context(qoslint, repository):
         ("<stdin>", 19, "QOS203", ["a", "b"]),
         ("<stdin>", 27, "QOS203", ["a", "b"]),
     ]
-    assert json.loads(process.stdout)["notices"] == []
+    [notice] = json.loads(process.stdout)["notices"]
+    assert notice["message"].startswith("Standard input is checked in each of a and b.")
 
 
 def test_chart_at_root_is_not_rendered(qoslint, repository):

@@ -1,0 +1,291 @@
+"""Rendered manifests get a namespace, and qoslint says which context its input lacks."""
+
+import json
+import re
+
+import pytest
+
+from tests.builders import format_pod, format_workload
+from tests.cli.builders import LIMITS
+
+SEVERAL_CLUSTERS = "Standard input is checked in each of"
+KEEPS_DEFAULT = "Some piped workloads state the namespace `default`"
+NO_NAMESPACE = "Some piped workloads state no namespace"
+RELEASE_IN_NO_CLUSTER = "This release is in none of your clusters"
+OUTSIDE_REPOSITORY = "This output of Helm is in no repository"
+HINTS = (SEVERAL_CLUSTERS, KEEPS_DEFAULT, NO_NAMESPACE, RELEASE_IN_NO_CLUSTER, OUTSIDE_REPOSITORY)
+
+URL = "https://example.com/acme/deploy"
+GIT = {".git/config": f'[remote "origin"]\n\turl = {URL}\n'}
+LIMIT_RANGE = LIMITS % "1Gi"
+QUOTA = """\
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: quota, namespace: shop}
+spec: {hard: {limits.memory: 1Gi}}
+"""
+PLATFORM = {**GIT, "platform/limits.yaml": LIMIT_RANGE}
+TWO_CLUSTERS = {
+    **GIT,
+    ".qoslint.yaml": "clusters: [{name: dev, paths: [dev]}, {name: prod, paths: [prod]}]",
+    "dev/limits.yaml": LIMIT_RANGE,
+    "prod/limits.yaml": LIMITS % "4Gi",
+}
+
+
+def format_web(namespace=None):
+    """Return a Deployment whose limit is above the maximum of `LIMIT_RANGE`."""
+    return format_workload("web", namespace=namespace, limits="memory: 2Gi")
+
+
+def format_application(name, path, options=""):
+    source = f"{{repoURL: '{URL}', path: {path}, {options}}}"
+    return (
+        f"apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {{name: {name}}}\n"
+        f"spec: {{source: {source}, destination: {{name: in-cluster, namespace: shop}}}}\n"
+    )
+
+
+def build_chart(name, template):
+    return {
+        f"charts/{name}/Chart.yaml": f"{{apiVersion: v2, name: {name}, version: 1.0.0}}",
+        f"charts/{name}/templates/all.yaml": template,
+    }
+
+
+def remove_namespace(text):
+    return text.replace(", namespace: shop", "")
+
+
+@pytest.fixture
+def check(qoslint):
+    """Return a function that gives the codes of the errors, and the hints about the input."""
+
+    def run(*arguments, **options):
+        report = json.loads(qoslint("check", *arguments, "-o", "json", **options).stdout)
+        errors = [item["rule"] for item in report["findings"] if item["severity"] == "error"]
+        messages = [item["message"] for item in report["notices"]]
+        return errors, [hint for hint in HINTS if any(hint in text for text in messages)]
+
+    return run
+
+
+class TestReleaseNamespace:
+    @pytest.mark.parametrize(
+        "command",
+        ["check -o concise", "pods", "facts", "explain web", "rank", "simulate"],
+    )
+    def test_result_equals_that_of_a_written_namespace(self, qoslint, repository, command):
+        config = "clusters: [{name: a, paths: [platform], nodes: [m6i.large]}]"
+        repository.write({**PLATFORM, ".qoslint.yaml": config})
+        fitting = format_workload("api", namespace="shop", limits="memory: 512Mi")
+        written = f"{format_web('shop')}---\n{fitting}"
+        expected = qoslint(*command.split(), "-", input=written)
+        unplaced = qoslint(*command.split(), "-", input=remove_namespace(written))
+        result = qoslint(
+            *command.split(), "-", "--release-namespace", "shop", input=remove_namespace(written)
+        )
+        assert expected.returncode != 2
+        assert (result.returncode, result.stdout) == (expected.returncode, expected.stdout)
+        assert result.stdout != unplaced.stdout
+
+    def test_cache_does_not_keep_the_namespace_of_an_earlier_run(self, check, repository):
+        repository.write(PLATFORM)
+        for namespace, errors in [("ops", []), ("shop", ["QOS203"]), ("ops", [])]:
+            assert check("-", "--release-namespace", namespace, input=format_web()) == (errors, [])
+
+    def test_stated_namespace_is_kept(self, check, repository):
+        repository.write(PLATFORM)
+        assert check("-", "--release-namespace", "shop", input=format_web("ops")) == ([], [])
+
+    def test_items_of_a_list_get_it(self, check, repository):
+        repository.write(PLATFORM)
+        item = format_web().replace("\n", "\n  ")
+        stream = f"apiVersion: v1\nkind: List\nitems:\n- {item}"
+        assert check("-", "--release-namespace", "shop", input=stream) == (["QOS203"], [])
+
+    @pytest.mark.parametrize(("namespace", "errors"), [("shop", ["QOS203"]), ("ops", [])])
+    def test_piped_limit_range_gets_it(self, check, namespace, errors):
+        stream = f"{remove_namespace(LIMIT_RANGE)}---\n{format_web('shop')}"
+        assert check("-", "--release-namespace", namespace, input=stream) == (errors, [])
+
+    @pytest.mark.parametrize(("namespace", "shares_quota"), [(None, False), ("shop", True)])
+    def test_objects_of_the_repository_do_not_get_it(
+        self, qoslint, repository, namespace, shares_quota
+    ):
+        other = format_pod("api", namespace=namespace, limits="memory: 768Mi")
+        repository.write({**GIT, "platform/quota.yaml": QUOTA, "apps/api.yaml": other})
+        piped = format_pod("web", limits="memory: 768Mi")
+        result = qoslint("check", "-", "--release-namespace", "shop", input=piped)
+        assert ("QOS803" in result.stdout) is shares_quota
+
+    def test_limit_range_that_argo_cd_renders_is_loaded(self, check, repository):
+        repository.write(GIT | build_chart("tenant", remove_namespace(LIMIT_RANGE)))
+        repository.write({"apps/tenant.yaml": format_application("tenant", "charts/tenant")})
+        assert check("-", input=format_web()) == ([], [NO_NAMESPACE])
+        assert check("-", "--release-namespace", "shop", input=format_web()) == (["QOS203"], [])
+
+    def test_piped_helm_release_is_installed_in_it(self, check, repository):
+        repository.write(PLATFORM | build_chart("web", format_web()))
+        stream = (
+            "apiVersion: source.toolkit.fluxcd.io/v1\nkind: GitRepository\n"
+            f"metadata: {{name: git}}\nspec: {{url: '{URL}'}}\n---\n"
+            "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {name: web}\n"
+            "spec:\n  chart:\n"
+            "    spec: {chart: charts/web, sourceRef: {kind: GitRepository, name: git}}\n"
+        )
+        for namespace, errors in [("ops", []), ("shop", ["QOS203"])]:
+            assert check("-", "--release-namespace", namespace, input=stream) == (errors, [])
+
+    def test_configured_clusters_still_apply(self, check, repository):
+        repository.write(TWO_CLUSTERS)
+        arguments = "-", "--release-namespace", "shop", "--cluster"
+        assert check(*arguments, "dev", input=format_web()) == (["QOS203"], [])
+        assert check(*arguments, "prod", input=format_web()) == ([], [])
+
+    @pytest.mark.parametrize(
+        ("arguments", "message"),
+        [
+            ("web.yaml", "--release-namespace requires a chart directory or URL, or -"),
+            ("- --stdin-filename web.yaml", "or - without --stdin-filename"),
+            ("- --set a=1", "--values and --set require a chart directory or URL"),
+            ("- -f web.yaml", "--values and --set require a chart directory or URL"),
+        ],
+    )
+    def test_other_input_needs_a_chart(self, qoslint, repository, arguments, message):
+        repository.write({"web.yaml": format_web()})
+        arguments = [*arguments.split(), "--release-namespace", "shop"]
+        result = qoslint("check", *arguments, input=format_web())
+        assert result.returncode == 2
+        assert message in result.stderr
+
+
+class TestEmptyPipe:
+    @pytest.mark.parametrize("content", ["", "Error: no chart\n"])
+    def test_fails_with_a_cluster(self, qoslint, repository, content):
+        repository.write(TWO_CLUSTERS)
+        result = qoslint("check", "-", "--cluster", "prod", input=content)
+        assert result.returncode == 2
+        assert result.stderr == "qoslint: nothing to check in standard input (see --allow-empty)\n"
+
+    def test_can_be_allowed(self, qoslint, repository):
+        repository.write(TWO_CLUSTERS)
+        assert qoslint("check", "-", "--cluster", "prod", "--allow-empty").returncode == 0
+
+    def test_is_not_blamed_if_an_environment_takes_no_piped_objects(self, qoslint, repository):
+        repository.write({**GIT, "envs/dev/l.yaml": LIMIT_RANGE, "envs/prod/l.yaml": LIMIT_RANGE})
+        result = qoslint("check", "-", "--cluster", "dev", input=format_web("shop"))
+        assert result.returncode == 2
+        assert result.stderr.endswith("for 'dev'; if the input is not empty, omit --cluster\n")
+
+
+@pytest.mark.parametrize("path", ["/dev/stdin", "/dev/fd/63", "/proc/self/fd/11"])
+def test_path_of_a_pipe_gets_an_error_that_names_the_dash(qoslint, path):
+    result = qoslint("check", path, input=format_web())
+    assert (result.returncode, result.stderr) == (
+        2,
+        f"qoslint: '{path}' is not a regular file; use a pipe, and pass - as the PATH\n",
+    )
+
+
+class TestHintsForPipes:
+    def test_several_clusters_are_named(self, qoslint, repository):
+        repository.write(TWO_CLUSTERS)
+        output = " ".join(qoslint("check", "-", input=format_web("shop")).stdout.split())
+        assert f"{SEVERAL_CLUSTERS} dev and prod. To choose one, pass --cluster." in output
+
+    @pytest.mark.parametrize(("namespace", "hints"), [("shop", [KEEPS_DEFAULT]), ("default", [])])
+    def test_helm_without_a_namespace_prints_default(self, check, repository, namespace, hints):
+        repository.write(PLATFORM)
+        arguments = "-", "--release-namespace", namespace
+        assert check(*arguments, input=format_web("default")) == ([], hints)
+
+    @pytest.mark.parametrize("policy", [LIMIT_RANGE, QUOTA], ids=["LimitRange", "quota"])
+    def test_missing_namespace_is_reported_beside_a_policy(self, check, repository, policy):
+        repository.write({**GIT, "platform/policy.yaml": policy})
+        assert check("-", input=format_web()) == ([], [NO_NAMESPACE])
+        assert check("-", input=format_web("ops")) == ([], [])
+
+    def test_missing_namespace_does_not_matter_without_a_policy(self, check, repository):
+        repository.write({**GIT, "apps/api.yaml": format_workload("api", namespace="shop")})
+        assert check("-", input=format_web()) == ([], [])
+
+    def test_missing_namespace_does_not_matter_if_a_policy_applies(self, check, repository):
+        repository.write({**GIT, "platform/limits.yaml": remove_namespace(LIMIT_RANGE)})
+        assert check("-", input=format_web()) == (["QOS203"], [])
+
+    def test_only_namespace_of_the_context_is_assumed_instead(self, check, repository):
+        repository.write(PLATFORM)
+        assert check("-", "platform", input=format_web()) == (["QOS203"], [])
+
+    def test_option_chooses_among_the_namespaces_of_the_context(self, qoslint, check, repository):
+        repository.write({**PLATFORM, "platform/web.yaml": LIMIT_RANGE.replace("shop", "web")})
+        output = " ".join(qoslint("check", "-", "platform", input=format_web()).stdout.split())
+        assert NO_NAMESPACE not in output
+        [option] = re.findall(r"If it runs in shop, pass `(.*?)`", output)
+        assert check("-", "platform", *option.split(), input=format_web()) == (["QOS203"], [])
+
+    def test_option_is_not_advised_for_a_workload_of_the_repository(self, qoslint, repository):
+        usage = "NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\nops api-6d8f7c9b54-2xk7p app 5m 9Mi\n"
+        repository.write({**GIT, "apps/api.yaml": format_workload("api"), "top.txt": usage})
+        arguments = "-", "--usage", "top.txt", "--release-namespace", "shop", "-v"
+        output = " ".join(qoslint("check", *arguments, input=format_web()).stdout.split())
+        assert "namespace: ops" in output
+        assert "--release-namespace" not in output
+
+
+RELEASE = {
+    **build_chart("web", format_pod("web", limits="memory: '{{ .Values.memory }}'")),
+    "charts/web/values.yaml": "memory: 64Mi",
+    "values/web.yaml": "memory: 2Gi",
+}
+RELEASE_ARGUMENTS = "charts/web", "-f", "values/web.yaml", "--release-namespace", "shop"
+HELM_OPTIONS = "helm: {valueFiles: [/values/web.yaml]}"
+WEB_APPLICATION = {"apps/web.yaml": format_application("web", "charts/web", HELM_OPTIONS)}
+
+
+class TestHintsForReleases:
+    def test_values_file_that_a_cluster_deploys_meets_its_limit_range(self, check, repository):
+        platform = format_application("platform", "platform")
+        repository.write(PLATFORM | RELEASE | WEB_APPLICATION | {"apps/p.yaml": platform})
+        assert check(*RELEASE_ARGUMENTS) == ([], [RELEASE_IN_NO_CLUSTER])
+        assert check("values/web.yaml") == (["QOS203"], [])
+        assert check(*RELEASE_ARGUMENTS, "--context", "platform") == (["QOS203"], [])
+
+    def test_configured_clusters_get_the_hint(self, check, repository):
+        repository.write(TWO_CLUSTERS | RELEASE)
+        assert check(*RELEASE_ARGUMENTS) == ([], [RELEASE_IN_NO_CLUSTER])
+
+    def test_clusters_without_a_policy_need_no_hint(self, check, repository):
+        repository.write(GIT | RELEASE | WEB_APPLICATION)
+        assert check(*RELEASE_ARGUMENTS) == ([], [])
+
+    def test_project_without_clusters_needs_no_hint(self, check, repository):
+        repository.write(PLATFORM | RELEASE)
+        assert check(*RELEASE_ARGUMENTS[:-1], "ops") == ([], [])
+
+
+class TestHintsForFiles:
+    HELM_OUTPUT = f"---\n# Source: web/templates/web.yaml\n{format_web('shop')}"
+
+    @pytest.mark.parametrize(
+        ("files", "expected"),
+        [
+            ({"web.yaml": HELM_OUTPUT}, ([], [OUTSIDE_REPOSITORY])),
+            ({"web.yaml": format_web("shop")}, ([], [])),
+            ({"web.yaml": HELM_OUTPUT, **GIT}, ([], [])),
+            ({"web.yaml": HELM_OUTPUT, ".qoslint.yaml": "kubernetes: '1.36'"}, ([], [])),
+            ({"web.yaml": f"{HELM_OUTPUT}---\n{LIMIT_RANGE}"}, (["QOS203"], [])),
+        ],
+        ids=["Helm", "not Helm", "in Git", "configured", "own LimitRange"],
+    )
+    def test_only_output_of_helm_without_context_gets_one(self, check, repository, files, expected):
+        repository.write(files)
+        assert check("web.yaml") == expected
+
+    def test_repository_in_the_current_directory_is_not_read(self, check, repository):
+        repository.write({f"repo/{name}": text for name, text in PLATFORM.items()})
+        repository.write({"out/web.yaml": self.HELM_OUTPUT})
+        cwd = repository.root / "repo"
+        assert check("../out/web.yaml", cwd=cwd) == ([], [OUTSIDE_REPOSITORY])
+        assert check("../out/web.yaml", "--context", "platform", cwd=cwd) == (["QOS203"], [])

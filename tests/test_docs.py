@@ -15,6 +15,7 @@ from click.testing import CliRunner
 from qoslint.cli.main import cli
 from qoslint.core.schema import validate_json
 from qoslint.source.document import load_yaml
+from tests.programs import require_variable
 
 ROOT = Path(__file__).parent.parent
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
@@ -83,6 +84,14 @@ def test_excerpt_is_in_the_example(path, block):
     assert remove_indents(block) in remove_indents(path.read_text("utf-8"))
 
 
+def run_pipe(command):
+    """Return the output of `RENDERER ... | qoslint ...`, with the real Helm or Kustomize."""
+    (program, *options), arguments = map(shlex.split, command.split(" | qoslint "))
+    programs = Path(require_variable("QOSLINT_TEST_ARGOCD"))  # Argo CD needs both renderers too.
+    manifests = subprocess.check_output([programs / program, *options])
+    return CliRunner().invoke(cli, arguments, input=manifests, catch_exceptions=False).output
+
+
 def run_session(block, monkeypatch):
     """Run the commands of a console block, and return what the block should say."""
     transcript = ""
@@ -91,6 +100,8 @@ def run_session(block, monkeypatch):
         match shlex.split(command):
             case ["cd", directory]:
                 monkeypatch.chdir(directory)
+            case ["helm" | "kustomize", *_]:
+                transcript += run_pipe(command)
             case ["qoslint", *arguments]:
                 transcript += CliRunner().invoke(cli, arguments, catch_exceptions=False).output
             case ["git", *arguments]:

@@ -24,6 +24,19 @@ kind: ResourceQuota
 metadata: {name: quota, namespace: shop}
 spec: {hard: {limits.memory: 1Gi}}
 """
+GIT_REPOSITORY = f"""\
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: GitRepository
+metadata: {{name: git, namespace: flux}}
+spec: {{url: "{URL}"}}
+"""
+HELM_RELEASE = """\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {name: web}
+spec:
+  chart: {spec: {chart: charts/web, sourceRef: {kind: GitRepository, name: git, namespace: flux}}}
+"""
 PLATFORM = {**GIT, "platform/limits.yaml": LIMIT_RANGE}
 TWO_CLUSTERS = {
     **GIT,
@@ -125,17 +138,10 @@ class TestReleaseNamespace:
         assert check("-", input=format_web()) == ([], [NO_NAMESPACE])
         assert check("-", "--release-namespace", "shop", input=format_web()) == (["QOS203"], [])
 
-    def test_piped_helm_release_is_installed_in_it(self, check, repository):
-        repository.write(PLATFORM | build_chart("web", format_web()))
-        stream = (
-            "apiVersion: source.toolkit.fluxcd.io/v1\nkind: GitRepository\n"
-            f"metadata: {{name: git}}\nspec: {{url: '{URL}'}}\n---\n"
-            "apiVersion: helm.toolkit.fluxcd.io/v2\nkind: HelmRelease\nmetadata: {name: web}\n"
-            "spec:\n  chart:\n"
-            "    spec: {chart: charts/web, sourceRef: {kind: GitRepository, name: git}}\n"
-        )
-        for namespace, errors in [("ops", []), ("shop", ["QOS203"])]:
-            assert check("-", "--release-namespace", namespace, input=stream) == (errors, [])
+    def test_piped_helm_release_is_installed_in_it_with_a_warm_cache(self, check, repository):
+        repository.write(PLATFORM | build_chart("web", format_web()) | {"git.yaml": GIT_REPOSITORY})
+        for namespace, errors in [("ops", []), ("shop", ["QOS203"]), ("ops", [])]:
+            assert check("-", "--release-namespace", namespace, input=HELM_RELEASE) == (errors, [])
 
     def test_configured_clusters_still_apply(self, check, repository):
         repository.write(TWO_CLUSTERS)

@@ -1,20 +1,32 @@
 """Rendered manifests get a namespace, and qoslint says which context its input lacks."""
 
 import json
+import os
 import re
+from pathlib import Path
 
 import pytest
 
 from tests.builders import format_pod, format_workload
 from tests.cli.builders import LIMITS
 
-SEVERAL_CLUSTERS = "Standard input is checked in each of"
-KEEPS_DEFAULT = "Some piped workloads state the namespace `default`"
-NO_NAMESPACE = "Some piped workloads state no namespace"
-RELEASE_IN_NO_CLUSTER = "This release is in none of your clusters"
-OUTSIDE_REPOSITORY = "This output of Helm is in no repository"
+SEVERAL_CLUSTERS = "To choose one, pass --cluster."
+KEEPS_DEFAULT = (
+    "Some piped workloads state the namespace `default`, and keep it. "
+    "If they come from Helm, pass `-n shop` to Helm too."
+)
+NO_NAMESPACE = "Some piped workloads state no namespace. To set it, pass --release-namespace."
+RELEASE_IN_NO_CLUSTER = (
+    "This release is in none of your clusters, so their LimitRanges and quotas do not apply. "
+    "If a cluster deploys a values file, pass that file as the PATH, without -f."
+)
+OUTSIDE_REPOSITORY = (
+    "This output of Helm is in no repository, so your configuration, LimitRanges and quotas do "
+    "not apply. To apply them, pass its values file or chart as the PATH."
+)
 HINTS = (SEVERAL_CLUSTERS, KEEPS_DEFAULT, NO_NAMESPACE, RELEASE_IN_NO_CLUSTER, OUTSIDE_REPOSITORY)
 
+ROOT = Path(__file__).parents[2]
 URL = "https://example.com/acme/deploy"
 GIT = {".git/config": f'[remote "origin"]\n\turl = {URL}\n'}
 LIMIT_RANGE = LIMITS % "1Gi"
@@ -174,6 +186,12 @@ class TestEmptyPipe:
         assert result.returncode == 2
         assert result.stderr == "qoslint: nothing to check in standard input (see --allow-empty)\n"
 
+    @pytest.mark.parametrize("options", [(), ("--cluster", "prod")])
+    def test_fails_although_something_else_is_not_checked(self, qoslint, repository, options):
+        repository.write({**GIT, ".qoslint.yaml": "clusters: [{name: prod}]"})
+        assert "Not checked" in qoslint("check", "-", *options, "--allow-empty").stdout
+        assert qoslint("check", "-", *options, input="\n").returncode == 2
+
     def test_can_be_allowed(self, qoslint, repository):
         repository.write(TWO_CLUSTERS)
         assert qoslint("check", "-", "--cluster", "prod", "--allow-empty").returncode == 0
@@ -198,19 +216,24 @@ class TestHintsForPipes:
     def test_several_clusters_are_named(self, qoslint, repository):
         repository.write(TWO_CLUSTERS)
         output = " ".join(qoslint("check", "-", input=format_web("shop")).stdout.split())
-        assert f"{SEVERAL_CLUSTERS} dev and prod. To choose one, pass --cluster." in output
+        assert f"Standard input is checked in each of dev and prod. {SEVERAL_CLUSTERS}" in output
 
-    @pytest.mark.parametrize(("namespace", "hints"), [("shop", [KEEPS_DEFAULT]), ("default", [])])
-    def test_helm_without_a_namespace_prints_default(self, check, repository, namespace, hints):
+    def test_helm_without_a_namespace_prints_default(self, qoslint, check, repository):
         repository.write(PLATFORM)
-        arguments = "-", "--release-namespace", namespace
-        assert check(*arguments, input=format_web("default")) == ([], hints)
+        arguments, stream = ("-", "--release-namespace"), format_web("default")
+        assert check(*arguments, "shop", input=stream) == ([], [KEEPS_DEFAULT])
+        assert "Helm" not in qoslint("check", *arguments, "default", input=stream).stdout
 
     @pytest.mark.parametrize("policy", [LIMIT_RANGE, QUOTA], ids=["LimitRange", "quota"])
     def test_missing_namespace_is_reported_beside_a_policy(self, check, repository, policy):
         repository.write({**GIT, "platform/policy.yaml": policy})
         assert check("-", input=format_web()) == ([], [NO_NAMESPACE])
         assert check("-", input=format_web("ops")) == ([], [])
+
+    def test_missing_namespace_is_reported_beside_a_snapshot(self, check, repository):
+        snapshot = (ROOT / "examples/right-sizing/qoslint-snapshot.yaml").read_text("utf-8")
+        repository.write({**GIT, "qoslint-snapshot.yaml": snapshot})
+        assert check("-", input=format_web()) == ([], [NO_NAMESPACE])
 
     def test_missing_namespace_does_not_matter_without_a_policy(self, check, repository):
         repository.write({**GIT, "apps/api.yaml": format_workload("api", namespace="shop")})
@@ -289,9 +312,26 @@ class TestHintsForFiles:
         repository.write(files)
         assert check("web.yaml") == expected
 
-    def test_repository_in_the_current_directory_is_not_read(self, check, repository):
+    def test_repository_in_the_current_directory_applies_only_as_context(self, check, repository):
         repository.write({f"repo/{name}": text for name, text in PLATFORM.items()})
         repository.write({"out/web.yaml": self.HELM_OUTPUT})
         cwd = repository.root / "repo"
         assert check("../out/web.yaml", cwd=cwd) == ([], [OUTSIDE_REPOSITORY])
         assert check("../out/web.yaml", "--context", "platform", cwd=cwd) == (["QOS203"], [])
+
+    def test_current_directory_may_be_unreadable(self, check, repository, monkeypatch):
+        file = repository.write_file("out/web.yaml", self.HELM_OUTPUT)
+        cwd = repository.write_file("private/.git/config").parents[1]
+
+        def deny(function):
+            def call(path, *arguments, **options):
+                if isinstance(path, str | Path) and Path(path).absolute().parent == cwd:
+                    raise PermissionError(path)
+                return function(path, *arguments, **options)
+
+            return call
+
+        # The tests may run as root, whom the mode of a directory does not stop.
+        for name in ("stat", "lstat"):
+            monkeypatch.setattr(os, name, deny(getattr(os, name)))
+        assert check(file, cwd=cwd) == ([], [OUTSIDE_REPOSITORY])

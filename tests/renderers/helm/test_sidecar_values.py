@@ -221,7 +221,6 @@ def test_the_caution_allows_the_move_to_a_key_that_sidecars_share(repository):
     values = nest("sidecar.themes", SIZE)
     text = describe_unread(repository, build_wrapper(["resources", "sidecar.resources"], values))
     assert f"did you mean `suite.sidecar.resources`? If `themes` {CAUTION}" in text
-    assert "Do not move" not in text
 
 
 def test_a_repeated_name_is_preferred_to_the_sidecar_beside_it(repository):
@@ -235,6 +234,17 @@ def test_a_repeated_name_only_breaks_a_tie(repository):
     values = nest("worker.resource", SIZE["resources"])
     text = describe_unread(repository, build_own_chart(keys, values))
     assert "did you mean `worker.resources`?" in text
+
+
+def test_a_name_that_an_alias_repeats_is_not_preferred(repository):
+    dependency = "{name: jobs, alias: worker, version: 1.0.0, repository: 'https://charts.test'}"
+    metadata = f"{{apiVersion: v2, name: app, version: 1.0.0, dependencies: [{dependency}]}}"
+    values = {"worker": {"resource": SIZE["resources"], **OTHER_SIZE}}
+    files = {"app/Chart.yaml": metadata, "app/values.yaml": json.dumps(values)}
+    files |= build_chart("jobs", "app/charts/jobs", ["resources", "worker.resources"])
+    text = describe_unread(repository, files)
+    assert "`worker.resources`" in text
+    assert "worker.worker" not in text
 
 
 def build_chart_with_claim(values):

@@ -452,7 +452,7 @@ def test_a_slip_is_one_finding_that_says_how_to_undo_it(check, name, advice):
 
 def test_the_caution_about_a_sidecar_leaves_the_advice_to_move_a_block_back(check):
     [finding] = check(HELM | {"web/prod.yaml": SIZED}, {"web/prod.yaml": indent("agent", SIZED)})
-    assert "Do not move it there if `agent` is a separate container." in finding["message"]
+    assert "If `agent` is a separate container, first check" in finding["message"]
     assert "back out of `agent`" in finding["help"]
 
 

@@ -6,22 +6,35 @@ from qoslint.cluster.admission.cluster_evaluation import evaluate_cluster
 from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.nodes.profile import parse_node_profile
 from qoslint.core.findings import FieldRef, ObjectId
-from qoslint.eviction.population import PopulationKind, build_population
+from qoslint.eviction.population import (
+    PopulationKind,
+    build_population,
+    filter_uniquely_defined,
+    select_fitting_members,
+)
 from qoslint.k8s.api.features import KubernetesVersion
-from tests.builders import deployment, format_memory
+from tests.builders import deployment, format_memory, format_pod, format_workload
 
 REF = FieldRef(ObjectId("node.yaml", 0, ()), ())
 SIZE = format_memory("1Gi")
 
 
 @pytest.fixture
-def make_population(repository):
+def make_cluster(repository):
     def make(text, **profile):
         data = {"name": "node", "capacity": {"memory": "8Gi"}, **profile}
         node = parse_node_profile(data, KubernetesVersion.parse("1.36"), REF)
         repository.write_documents("all.yaml", text)
         clusters, _ = repository.assemble(ClusterSpec(nodes=(node,)))
-        cluster = evaluate_cluster(clusters["default"])
+        return evaluate_cluster(clusters["default"])
+
+    return make
+
+
+@pytest.fixture
+def make_population(make_cluster):
+    def make(text, **profile):
+        cluster = make_cluster(text, **profile)
         return build_population(cluster, cluster.kubelets[0])
 
     return make
@@ -44,6 +57,12 @@ def test_single_node_runs_every_replica(make_population):
     )
     assert population.kind is PopulationKind.ALL
     assert sorted(get_names(population)) == ["a", "a", "a", "d"]
+
+
+def test_single_node_runs_one_pod_of_a_kind_without_a_replica_count(make_population):
+    job = format_workload("a", kind="BroadcastJob").replace("apps/v1", "apps.kruise.io/v1alpha1")
+    population = make_population(job, count=1)
+    assert (population.kind, get_names(population)) == (PopulationKind.ALL, ["a"])
 
 
 @pytest.mark.parametrize("replicas", [8, 1000000000])
@@ -83,3 +102,25 @@ def test_workloads_without_pods_are_excluded(make_population):
         "it has no replicas",
         "the API server rejects its pods",
     ]
+
+
+def test_exported_hook_is_on_the_node(make_population):
+    hook = format_pod("a", annotations="helm.sh/hook: test")
+    assert get_names(make_population(hook)) == []
+    exported = hook.replace("name: a,", "name: a, uid: x,") + "status: {phase: Running}\n"
+    assert get_names(make_population(exported)) == ["a"]
+
+
+def test_daemon_set_gets_room_before_a_stateful_set(make_cluster):
+    size = format_memory("5Gi")
+    text = deployment("a", size, kind="StatefulSet") + deployment("d", size, kind="DaemonSet")
+    cluster = make_cluster(text)
+    population = build_population(cluster, cluster.kubelets[0])
+    selected = select_fitting_members(population, cluster.kubelets[0])
+    assert [get_names(population)[index] for index in selected] == ["d"]
+
+
+def test_pods_with_the_same_generate_name_are_distinct(make_cluster):
+    generated = format_pod("job-").replace("name: job-", "generateName: job-")
+    cluster = make_cluster(f"{generated}---\n{generated}")
+    assert len(list(filter_uniquely_defined(cluster.workloads))) == 2

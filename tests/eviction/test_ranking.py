@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from qoslint.eviction.ranking import analyze_bystanders, build_ranking
+from qoslint.eviction.ranking import analyze_bystanders, build_ranking, find_deciding_key
 from qoslint.eviction.usage import (
     UNLIMITED,
     CandidateSet,
@@ -74,6 +74,12 @@ def test_tied_pods_share_position():
     ]
 
 
+def test_no_key_decides_between_tied_pods():
+    pods = (make_fixed_candidate(7), make_fixed_candidate(7))
+    rows = build_ranking(pods, Signal.MEMORY, UNLIMITED, build_peak_scenario()).rows
+    assert find_deciding_key(pods, *rows) is None
+
+
 def test_scenarios_store_only_overrides():
     pods = (make_candidate(1, 100), make_candidate(1, 100, "50"), make_candidate(1, 30, "50"))
     assert build_requests_scenario(pods, Signal.MEMORY) == UsageScenario(
@@ -112,6 +118,24 @@ def test_growing_critical_pod_can_evict_all_others():
         make_candidate_set(pods), Signal.MEMORY, compute_pressure_range(100, 10, UsageRange(0, 0))
     )
     assert tuple(result.iter_victims(0)) == (1, 2)
+
+
+def test_baseline_order_starts_with_pods_without_stats_and_omits_critical_pods():
+    # `helpers.go exceedMemoryRequests` ranks a pod without stats first, whatever its priority.
+    pods = (
+        make_candidate(1, 10),
+        make_candidate(0, 0, "10", 1000)._replace(has_stats=False),
+        make_candidate(1, 10, priority=CRITICAL),
+    )
+    assert analyze_bystanders(make_candidate_set(pods), Signal.MEMORY, UNLIMITED).order == (1, 0)
+
+
+def test_growing_pod_is_not_its_own_bystander():
+    # The threshold is met while both pods use their requests, so either may be evicted.
+    pods = (make_candidate(1, 20, "10"), make_candidate(1, 10, "10"))
+    node = compute_pressure_range(25, 10, UsageRange(0, 0))
+    result = analyze_bystanders(make_candidate_set(pods), Signal.MEMORY, node)
+    assert tuple(result.iter_bystanders(0)) == (1,)
 
 
 @st.composite

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 from itertools import pairwise, permutations, product
 
 import pytest
@@ -30,8 +31,6 @@ from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.eviction.ranking import get_rank_key_function, rank_for_eviction
 from qoslint.k8s.kubelet.thresholds import Signal
 from tests.eviction.builders import CRITICAL, make_candidate
-
-pytestmark = pytest.mark.slow
 
 BYTES = [Signal.MEMORY, Signal.ALLOCATABLE_MEMORY, Signal.NODEFS]
 SIGNALS = [*BYTES, Signal.IMAGEFS_INODES, Signal.PID]
@@ -120,13 +119,17 @@ def get_feasible_totals(capacity, threshold, daemons):
     }
 
 
-def assert_bounds_match(node, signal):
+def rank_node(node, signal):
+    """Return the ranking of a node, and the pod totals that put it under pressure."""
     pods, *rest = node
     result = build_ranking(pods, signal, compute_pressure_range(*rest), build_peak_scenario())
-    rows = list(tabulate_positions(pods, signal))
-    unconstrained, possible = (
-        find_extremes(rows, sums) for sums in (None, get_feasible_totals(*rest))
-    )
+    return result, get_feasible_totals(*rest)
+
+
+def assert_bounds_match(result, sums):
+    pods = result.candidates
+    rows = list(tabulate_positions(pods, result.signal))
+    unconstrained, possible = find_extremes(rows, None), find_extremes(rows, sums)
     for row in result.rows:
         bounds = {
             False: (row.earliest, row.latest),
@@ -141,27 +144,9 @@ def assert_bounds_match(node, signal):
             assert tuple(entry.feasible for entry in pair) == feasible
 
 
-@pytest.mark.parametrize("signal", SIGNALS)
-@given(node=nodes(REQUESTS))
-@settings(max_examples=300, deadline=None)
-def test_bounds_match_brute_force(signal, node):
-    assert_bounds_match(node, signal)
-
-
-@pytest.mark.parametrize("signal", [Signal.MEMORY, Signal.NODEFS_INODES])
-@given(node=nodes(FRACTIONS))
-@settings(max_examples=300, deadline=None)
-def test_bounds_are_exact_with_fractional_requests(signal, node):
-    assert_bounds_match(node, signal)
-
-
-@pytest.mark.parametrize("signal", SIGNALS)
-@given(node=nodes(FRACTIONS))
-@settings(max_examples=200, deadline=None)
-def test_witness_attains_rank_with_smallest_total(signal, node):
-    pods, *rest = node
-    result = build_ranking(pods, signal, compute_pressure_range(*rest), build_peak_scenario())
-    sums, rows = get_feasible_totals(*rest), list(tabulate_positions(pods, signal))
+def assert_witnesses_are_minimal(result, sums):
+    pods, signal = result.candidates, result.signal
+    rows = list(tabulate_positions(pods, signal))
     for witness in (witness for row in result.rows for witness in row.witnesses):
         usages = witness.to_scenario(pods, signal).resolve_usages(pods)
         for pod, usage in zip(pods, usages, strict=True):
@@ -178,14 +163,8 @@ def test_witness_attains_rank_with_smallest_total(signal, node):
         )
 
 
-@pytest.mark.parametrize("signal", SIGNALS)
-@given(node=nodes(FRACTIONS))
-@settings(max_examples=100, deadline=None)
-def test_every_bound_has_witness(signal, node):
-    pods, *rest = node
-    for row in build_ranking(
-        pods, signal, compute_pressure_range(*rest), build_peak_scenario()
-    ).rows:
+def assert_bounds_have_witnesses(result):
+    for row in result.rows:
         ranks = (row.earliest, row.latest, row.victim_earliest, row.victim_latest)
         expected = {
             (row.pod, bound, value, feasible)
@@ -197,6 +176,92 @@ def test_every_bound_has_witness(signal, node):
         assert {entry[:4] for entry in row.witnesses} == expected
 
 
+def draw_candidate(rng):
+    priority, request = rng.choice([0, 0, 0, 1, -1, CRITICAL]), rng.choice(FRACTIONS)
+    if rng.random() < 0.1:
+        return make_candidate(0, 0, request, priority)._replace(has_stats=False)
+    lo = rng.randint(0, 3)
+    return make_candidate(lo, lo + rng.randint(0, 3), request, priority)
+
+
+def draw_pressure_range(rng, pods):
+    """Draw a range around the pods' possible totals. It may be empty, or open at either end."""
+    totals = range(sum(pod.usage.lo for pod in pods) - 1, sum(pod.usage.hi for pod in pods) + 2)
+    minimum = rng.choice(totals)
+    maximum = minimum + rng.randint(-1, 3)
+    return PressureRange(
+        None if rng.random() < 0.2 else minimum, None if rng.random() < 0.2 else maximum
+    )
+
+
+@pytest.mark.parametrize("signal", [Signal.MEMORY, Signal.NODEFS_INODES, Signal.PID])
+def test_bounds_and_witnesses_of_fixed_nodes_match_brute_force(signal):
+    """The nodes are the same in every run. The slow tests below search for others."""
+    rng = random.Random(1)
+    for _ in range(200):
+        pods = tuple(draw_candidate(rng) for _ in range(rng.randint(2, 4)))
+        pressure_range = draw_pressure_range(rng, pods)
+        result = build_ranking(pods, signal, pressure_range, build_peak_scenario())
+        sums = set(filter(pressure_range.contains, map(sum, enumerate_usages(pods))))
+        assert_bounds_match(result, sums)
+        assert_bounds_have_witnesses(result)
+        assert_witnesses_are_minimal(result, sums)
+
+
+@pytest.mark.parametrize(
+    ("rows", "maximum"),
+    [
+        pytest.param(
+            [(2, 2, "2"), (4, 5, "5"), (4, 5, "5"), (1, 4, "3", 1)],
+            14,
+            id="two pods catch up for less than a third needs to exceed its request",
+        ),
+        pytest.param(
+            [(4, 5, "2001m"), (0, 2, "0"), (0, 1, "500m")],
+            5,
+            id="a pod is always above its fractional request",
+        ),
+    ],
+)
+def test_bounds_on_a_nearly_full_node_match_brute_force(rows, maximum):
+    pods = tuple(make_candidate(*row) for row in rows)
+    result = build_ranking(pods, Signal.MEMORY, PressureRange(0, maximum), build_peak_scenario())
+    assert_bounds_match(result, range(maximum + 1))
+
+
+@pytest.mark.parametrize("signal", SIGNALS)
+@given(node=nodes(REQUESTS))
+@settings(max_examples=300, deadline=None)
+@pytest.mark.slow
+def test_bounds_match_brute_force(signal, node):
+    assert_bounds_match(*rank_node(node, signal))
+
+
+@pytest.mark.parametrize("signal", [Signal.MEMORY, Signal.NODEFS_INODES])
+@given(node=nodes(FRACTIONS))
+@settings(max_examples=300, deadline=None)
+@pytest.mark.slow
+def test_bounds_are_exact_with_fractional_requests(signal, node):
+    assert_bounds_match(*rank_node(node, signal))
+
+
+@pytest.mark.parametrize("signal", SIGNALS)
+@given(node=nodes(FRACTIONS))
+@settings(max_examples=200, deadline=None)
+@pytest.mark.slow
+def test_witness_attains_rank_with_smallest_total(signal, node):
+    assert_witnesses_are_minimal(*rank_node(node, signal))
+
+
+@pytest.mark.parametrize("signal", SIGNALS)
+@given(node=nodes(FRACTIONS))
+@settings(max_examples=100, deadline=None)
+@pytest.mark.slow
+def test_every_bound_has_witness(signal, node):
+    result, _ = rank_node(node, signal)
+    assert_bounds_have_witnesses(result)
+
+
 @pytest.mark.parametrize("signal", SIGNALS)
 @given(
     pods=st.lists(candidates(FRACTIONS, maximum=9), min_size=15, max_size=25),
@@ -204,6 +269,7 @@ def test_every_bound_has_witness(signal, node):
     threshold=st.integers(1, 60),
 )
 @settings(max_examples=40, deadline=None)
+@pytest.mark.slow
 def test_witnesses_are_valid_for_many_pods(signal, pods, spare, threshold):
     capacity = sum(pod.usage.lo for pod in pods) + spare
     pressure_range = compute_pressure_range(capacity, threshold, UsageRange(0, 0))
@@ -222,6 +288,7 @@ def test_witnesses_are_valid_for_many_pods(signal, pods, spare, threshold):
 
 @given(node=nodes(REQUESTS, maximum=4))
 @settings(max_examples=200, deadline=None)
+@pytest.mark.slow
 def test_tie_positions_match_all_permutations(node):
     pods, usages = node[0], [pod.usage.hi for pod in node[0]]
     groups = rank_at(pods, usages, Signal.MEMORY)
@@ -242,6 +309,7 @@ def test_tie_positions_match_all_permutations(node):
 @pytest.mark.parametrize("signal", list(Signal))
 @given(pods=st.lists(candidates(FRACTIONS), min_size=2, max_size=2))
 @settings(max_examples=300, deadline=None)
+@pytest.mark.slow
 def test_key_curves_match_kubelet_order_and_mirror_reverses_it(signal, pods):
     key = get_rank_key_function(signal)
     curves = build_key_curves(pods, signal)
@@ -264,6 +332,7 @@ def test_key_curves_match_kubelet_order_and_mirror_reverses_it(signal, pods):
     spare=st.integers(0, 60),
 )
 @settings(max_examples=100, deadline=None)
+@pytest.mark.slow
 def test_fenwick_sweep_matches_sorted_costs(signal, pods, spare):
     curves, counted = build_key_curves(pods, signal), range(len(pods))
     pressure_range = PressureRange(None, sum(curve.lo for curve in curves) + spare)
@@ -285,6 +354,22 @@ def test_earliest_witness_is_one_byte_over_request():
     assert witness.to_scenario(pods, Signal.MEMORY) == UsageScenario(
         "earliest", DefaultUsage.MIN, {1: 1001}
     )
+
+
+@pytest.mark.parametrize(
+    ("minimum", "rule"),
+    [
+        # The minimum usages already meet the threshold. One pod rises to tie with the first.
+        (2, UsageRule(1, DefaultUsage.MIN, 1, None)),
+        # The other pod falls short even at its maximum, so the first uses the remainder.
+        (15, UsageRule(5, DefaultUsage.MAX, 0, None)),
+    ],
+)
+def test_latest_witness_has_no_total_if_the_usages_already_meet_the_threshold(minimum, rule):
+    pods = (make_candidate(1, 10), make_candidate(1, 10))
+    result = build_ranking(pods, Signal.MEMORY, PressureRange(minimum, 20), build_peak_scenario())
+    (row,) = (row for row in result.rows if row.pod == 0)
+    assert [entry.rule for entry in row.witnesses if entry.bound is RankBoundKind.LATEST] == [rule]
 
 
 def test_infeasible_bound_comes_with_feasible_bound():

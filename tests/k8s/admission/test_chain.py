@@ -89,6 +89,12 @@ def test_changes_are_recorded_in_order_with_causes():
     assert outcome.qos is QOSClass.GUARANTEED
 
 
+def test_stated_priority_and_preemption_policy_are_not_changes():
+    spec = build_pod_spec(priority=0, preemptionPolicy="PreemptLowerPriority")
+    outcome = admit_single(spec)
+    assert (outcome.admitted, outcome.changes) == (True, ())
+
+
 def test_validation_rejects_request_above_defaulted_limit():
     item = {"type": "Container", "default": {"cpu": "1"}}
     outcome = admit_single(
@@ -203,6 +209,13 @@ def test_invalid_scope_objects_are_excluded_and_reported():
     ]
 
 
+def test_priority_class_with_an_empty_preemption_policy_is_invalid():
+    # The message is that of kube-apiserver 1.34.3.
+    classes = [HIGH | {"preemptionPolicy": ""}]
+    (error,) = load_scope(resolve_features("1.36"), priority_classes=classes).errors
+    assert error.message == "preemptionPolicy: Required value"
+
+
 def format_pod_level_resources(outcome):
     resources = outcome.pod.resources
     return {
@@ -242,6 +255,25 @@ def test_pod_request_above_total_limits_raises_the_default_limit_in_1_37():
     outcome = admit_single(spec, version="1.37")
     assert format_pod_level_resources(outcome)["limits"] == {"cpu": "2", "memory": "2Gi"}
     assert (outcome.admitted, outcome.qos) == (True, "Guaranteed")
+
+
+@pytest.mark.parametrize(
+    ("block", "requests", "limits"),
+    [({}, {}, {}), ({"requests": {"cpu": "1"}}, {"cpu": "1"}, {"cpu": "2"})],
+)
+def test_pod_limit_defaults_to_the_larger_total_unless_the_block_is_empty_in_1_37(
+    block, requests, limits
+):
+    # `pkg/api/pod/util.go DefaultPodLevelResources`
+    spec = build_pod_spec(requests={"cpu": "1"}, limits={"cpu": "2"}, resources=block)
+    outcome = admit_single(spec, version="1.37")
+    assert format_pod_level_resources(outcome) == {"requests": requests, "limits": limits}
+
+
+def test_pod_level_request_without_containers_is_rejected_in_1_37():
+    spec = {"containers": [], "resources": {"requests": {"cpu": "1"}}}
+    (rejection,) = admit_single(spec, version="1.37").rejections
+    assert rejection.message == "spec.containers: Required value"
 
 
 @pytest.mark.parametrize(

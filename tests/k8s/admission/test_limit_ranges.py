@@ -1,18 +1,30 @@
-"""Conflicting LimitRanges, and the causes of their defaults and rejections."""
+"""Validation of LimitRanges, their conflicts, and the causes of defaults and rejections."""
 
 from __future__ import annotations
 
+import math
 import time
 
 import pytest
 
 from qoslint.k8s.admission.chain import admit_pod
-from qoslint.k8s.admission.limit_ranges import MAX_LIMIT_RANGE_ORDERS
+from qoslint.k8s.admission.limit_ranges import (
+    MAX_LIMIT_RANGE_ORDERS,
+    compute_limit_range_totals,
+    decode_limit_range,
+    enforce_limit_ranges,
+    find_conflicting_defaults,
+    find_distinct_orders,
+    format_go_float,
+    merge_constraints,
+    validate_limit_range,
+)
 from qoslint.k8s.admission.scope import load_scope
 from qoslint.k8s.api.admission_outcome import AdmissionCause, AdmissionStage, UnknownDependency
 from qoslint.k8s.api.features import resolve_features
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.workloads import decode_pod_spec
+from tests.builders import build_containers, build_pod_spec
 
 BEST_EFFORT_SPEC = {"containers": [{"name": "c", "image": "i"}]}
 
@@ -64,6 +76,18 @@ def test_order_is_irrelevant_for_disjoint_resources():
     assert format_limits(outcome) == {"cpu": "1", "memory": "1Gi"}
 
 
+def test_equal_defaults_do_not_conflict():
+    limit_range = decode_limit_range(make_limit_range(default={"cpu": "1"}))
+    assert find_conflicting_defaults([limit_range, limit_range]) == {}
+
+
+def test_only_container_items_give_defaults():
+    # `admission.go defaultContainerResourceRequirements` skips the other types.
+    ranges = (make_limit_range(type="example.com/disk", default={"cpu": n}) for n in "12")
+    (outcome,) = admit_spec(*ranges)
+    assert format_limits(outcome) == {}
+
+
 def test_equal_values_that_print_differently_are_two_outcomes():
     binary, decimal = "1Gi", "1073741824"
     outcomes = admit_spec(
@@ -112,6 +136,14 @@ def test_too_many_orders_are_reported_as_unknown():
     outcomes = admit_spec(*many)
     assert len(outcomes) == MAX_LIMIT_RANGE_ORDERS
     assert outcomes[0].unknowns == (UnknownDependency("LimitRange", "order", ()),)
+
+
+def test_search_that_is_too_large_is_incomplete_even_with_few_orders():
+    count = MAX_LIMIT_RANGE_ORDERS - 1
+    slots = [("limits", f"example.com/r{n}") for n in range(400)]
+    conflicts = {index: dict.fromkeys(slots, str(index)) for index in range(count)}
+    ranges = [decode_limit_range({})] * count
+    assert not find_distinct_orders(decode_pod_spec(BEST_EFFORT_SPEC), ranges, conflicts).complete
 
 
 def test_hundreds_of_conflicting_limit_ranges_are_fast():
@@ -165,3 +197,63 @@ def test_each_violation_is_rejected_with_field_path():
             "maximum cpu usage per Container is 2, but limit is 4",
         ),
     ]
+
+
+@pytest.mark.parametrize(
+    ("item", "expected"),
+    [
+        ({"type": "example.com/disk"}, []),
+        ({"type": "example.com/disk", "default": {"example.com/gpu": "1"}}, []),
+        (
+            {
+                "type": "Pod",
+                "min": {"cpu": "0"},
+                "max": {"cpu": "-1"},
+                "maxLimitRequestRatio": {"cpu": "2"},
+            },
+            ["min value 0 is greater than max value -1", "ratio 2 is greater than max/min = -Inf"],
+        ),
+    ],
+)
+def test_unusual_items_are_validated_as_by_the_api_server(item, expected):
+    # The results are those of kube-apiserver 1.34.3.
+    errors = validate_limit_range(decode_limit_range(make_limit_range(**item)))
+    assert [str(error).rpartition(": ")[2] for error in errors] == expected
+
+
+def test_positive_infinity_has_a_sign_as_in_go():
+    assert format_go_float(math.inf) == "+Inf"
+
+
+@pytest.mark.parametrize(
+    ("lists", "resources"),
+    [
+        # `limitRequestRatioConstraint` compares whole numbers if thousandths would overflow.
+        (
+            {"maxLimitRequestRatio": {"cpu": "10P"}},
+            {"requests": {"cpu": "1"}, "limits": {"cpu": "2"}},
+        ),
+        # `maxConstraint` does not treat a missing request as zero.
+        ({"max": {"cpu": "-1"}}, {"limits": {"cpu": "-2"}}),
+    ],
+)
+def test_extreme_bound_accepts_amounts_within_it(lists, resources):
+    pod = decode_pod_spec(build_pod_spec(**resources))
+    limit_range = decode_limit_range(make_limit_range(**lists))
+    assert list(enforce_limit_ranges(pod, [limit_range], resolve_features("1.36"))) == []
+
+
+def test_merged_container_maximum_does_not_limit_the_pod():
+    ranges = tuple(decode_limit_range(make_limit_range(max={"cpu": n})) for n in "12")
+    resources = {"limits": {"cpu": "1"}}
+    pod = decode_pod_spec(build_pod_spec(*build_containers(resources, resources)))
+    merged = merge_constraints(ranges)
+    assert list(enforce_limit_ranges(pod, merged, resolve_features("1.36"))) == []
+
+
+@pytest.mark.parametrize(("version", "total"), [("1.33", "1"), ("1.34", "2")])
+def test_pod_level_limit_replaces_the_total_since_1_34(version, total):
+    # `admission.go podLimits` checks the gate PodLevelResources.
+    pod = decode_pod_spec(build_pod_spec(limits={"cpu": "1"}, resources={"limits": {"cpu": "2"}}))
+    _, limits = compute_limit_range_totals(pod, resolve_features(version))
+    assert str(limits["cpu"]) == total

@@ -5,9 +5,16 @@ from __future__ import annotations
 import pytest
 
 from qoslint.k8s.admission.chain import admit_pod
+from qoslint.k8s.admission.resource_quotas import (
+    compute_quota_usage,
+    decode_resource_quota,
+    enforce_quotas,
+    is_pod_quota_key,
+)
 from qoslint.k8s.admission.scope import load_scope
 from qoslint.k8s.api.admission_outcome import AdmissionCause, AdmissionStage
 from qoslint.k8s.api.features import resolve_features
+from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.workloads import decode_pod_spec
 from tests.builders import build_containers, build_pod_spec
 
@@ -73,6 +80,21 @@ def test_pod_level_resources_exempt_containers(version, rejected):
     assert bool(get_messages(spec, make_quota({"cpu": "2"}), version=version)) is rejected
 
 
+def test_pod_level_resources_exempt_nothing_if_their_gate_is_disabled():
+    # `pods.go Constraints` checks the gate itself.
+    pod = decode_pod_spec(build_pod_spec(resources={"requests": CPU_AND_MEMORY}))
+    quota = decode_resource_quota(make_quota({"cpu": "2"}))
+    (rejection,) = enforce_quotas(pod, QOSClass.BEST_EFFORT, [quota], resolve_features("1.33"))
+    assert rejection.message == "failed quota: q: must specify cpu for: app"
+
+
+def test_missing_request_is_reported_instead_of_an_exceeded_quota():
+    # `controller.go CheckRequest` returns at the first error of `Constraints`.
+    assert get_messages(build_pod_spec(), make_quota({"cpu": "1", "pods": "0"})) == [
+        "failed quota: q: must specify cpu for: app"
+    ]
+
+
 def test_rejects_pod_that_alone_exceeds_quota():
     spec = build_pod_spec(*build_containers({"requests": {"cpu": "3"}}, {"requests": {"cpu": "2"}}))
     (rejection,) = get_rejections(spec, make_quota({"requests.cpu": "4", "pods": "9"}))
@@ -81,6 +103,43 @@ def test_rejects_pod_that_alone_exceeds_quota():
         "limited: requests.cpu=4"
     )
     assert rejection.cause == AdmissionCause(0, "ResourceQuota", ("spec", "hard", "requests.cpu"))
+
+
+@pytest.mark.parametrize(
+    ("fields", "path"),
+    [
+        ({}, ("containers", 1, "resources", "limits", "cpu")),
+        ({"resources": {"limits": {"cpu": "9"}}}, ("resources", "limits", "cpu")),
+    ],
+)
+def test_exceeded_quota_for_limits_points_at_the_largest_limit(fields, path):
+    containers = build_containers(
+        {"requests": {"cpu": "2"}, "limits": {"cpu": "2"}},
+        {"requests": {"cpu": "1"}, "limits": {"cpu": "3"}},
+    )
+    spec = build_pod_spec(*containers, **fields)
+    (rejection,) = get_rejections(spec, make_quota({"limits.cpu": "4"}))
+    assert rejection.path == path
+
+
+def test_huge_pages_and_extended_resources_count_only_as_requests():
+    # `pods.go podComputeUsageHelper`. Only huge pages also count without the prefix.
+    amounts = {"hugepages-2Mi": "4Mi", "example.com/gpu": "2"}
+    pod = decode_pod_spec(build_pod_spec(requests=amounts, limits=amounts))
+    usage = compute_quota_usage(pod, resolve_features("1.36"))
+    assert {key: str(quantity) for key, quantity in usage.items()} == {
+        "pods": "1",
+        "count/pods": "1",
+        "hugepages-2Mi": "4Mi",
+        "requests.hugepages-2Mi": "4Mi",
+        "requests.example.com/gpu": "2",
+    }
+
+
+@pytest.mark.parametrize(("key", "counts"), [("requests.cpu", True), ("requests.storage", False)])
+def test_pods_count_toward_compute_requests_but_not_storage(key, counts):
+    # `pods.go podResources`
+    assert is_pod_quota_key(key) is counts
 
 
 def test_overhead_counts_towards_a_quota():
@@ -98,6 +157,7 @@ def test_zero_pod_quota_rejects_every_pod():
 
 
 PRIORITY = {"scopeName": "PriorityClass"}
+EXPRESSIONS = "spec.scopeSelector.matchExpressions"
 HIGH = [{"metadata": {"name": "high"}, "value": 1000}]
 
 
@@ -127,6 +187,8 @@ def make_scope_selector(**requirement):
             False,
         ),
         (make_scope_selector(**PRIORITY, operator="NotIn", values=["high"]), {}, True),
+        # For kube-apiserver 1.34.3, a pod without a class does not have the name "".
+        (make_scope_selector(**PRIORITY, operator="In", values=[""]), {}, False),
         (make_scope_selector(**PRIORITY, operator="DoesNotExist"), {}, True),
         (make_scope_selector(scopeName="BestEffort", operator="Exists"), {}, True),
         ({"scopes": ["CrossNamespacePodAffinity"]}, {}, False),
@@ -152,6 +214,19 @@ def test_quota_applies_only_to_pods_in_scope(scope, fields, matches):
             {"hard": {}, "scopes": ["Terminating", "NotTerminating"]},
             'spec.scopes: Invalid value: ["Terminating","NotTerminating"]: conflicting scopes',
         ),
+        # The remaining messages are those of kube-apiserver 1.34.3.
+        (
+            make_scope_selector(scopeName="Other", operator="Exists"),
+            f'{EXPRESSIONS}.scopeName: Invalid value: "Other": unsupported scope',
+        ),
+        (
+            make_scope_selector(**PRIORITY, operator="In"),
+            f"{EXPRESSIONS}.values: Required value: must be at least one value",
+        ),
+        (
+            make_scope_selector(**PRIORITY, operator="Exists", values=["high"]),
+            f'{EXPRESSIONS}.values: Invalid value: ["high"]: must be no value',
+        ),
     ],
 )
 def test_invalid_quota_is_excluded_and_reported(spec, message):
@@ -160,6 +235,14 @@ def test_invalid_quota_is_excluded_and_reported(spec, message):
     assert len(loaded.scope.quotas) == 1
     assert {error.index for error in loaded.errors} == {0}
     assert loaded.errors[0].message.startswith(message)
+
+
+def test_scope_selector_must_allow_each_resource():
+    # As reported by kube-apiserver 1.34.3.
+    selector = make_scope_selector(scopeName="BestEffort", operator="Exists")
+    quota = make_quota({"cpu": "1"}, **selector)
+    (error,) = load_scope(resolve_features("1.36"), quotas=[quota]).errors
+    assert error.message.endswith(": unsupported scope applied to resource")
 
 
 @pytest.mark.parametrize(

@@ -70,6 +70,20 @@ def test_pod_level_block_without_memory_zeroes_eviction_request():
     assert str(compute_eviction_requests(pod, resolve_features("1.33"))["memory"]) == "1Gi"
 
 
+def test_pod_level_block_is_ignored_if_its_gate_is_disabled():
+    # `PodRequests` and `GetResourceRequestQuantity`, with SkipPodLevelResources.
+    pod = parse_memory_requests("2", "", None, "6")
+    features = resolve_features("1.36", {"PodLevelResources": False})
+    assert pod_requests(pod, features)["memory"].value() == 2
+    assert compute_eviction_requests(pod, features)["memory"].value() == 2
+
+
+def test_unsupported_pod_level_resource_is_ignored():
+    # `PodRequests` checks `IsSupportedPodLevelResource`.
+    block = Resources(ResourceList({"ephemeral-storage": parse_quantity("1Gi")}))
+    assert not pod_requests(Pod((Container("c"),), resources=block), resolve_features("1.36"))
+
+
 def test_missing_limit_gets_no_overhead():
     limited = Container("a", resources=Resources(limits=ResourceList({"cpu": parse_quantity("1")})))
     overhead = ResourceList({"cpu": parse_quantity("100m"), "memory": parse_quantity("1Gi")})
@@ -88,6 +102,7 @@ def test_a_pod_without_requests_still_reserves_its_overhead():
         ("2 3", "", "2 3"),
         ("2", "4", "4"),
         ("2", "2", "2"),
+        ("2", "1 4", "4"),
         ("2", "S1 4 S1", "4 1"),
         ("2", "S1 1 S2", "2 1 2"),
         ("", "S3 S1", "3 1"),

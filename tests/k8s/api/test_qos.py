@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from qoslint.k8s.api.features import resolve_features
 from qoslint.k8s.api.pod import Container, ContainerType, Pod, ResourceList, Resources
-from qoslint.k8s.api.qos import QOSClass, compute_pod_qos
+from qoslint.k8s.api.qos import QOSClass, compute_pod_qos, find_guaranteed_obstacles
 from qoslint.k8s.api.quantity import parse_quantity
 
 RANK = [QOSClass.BEST_EFFORT, QOSClass.BURSTABLE, QOSClass.GUARANTEED]
@@ -102,6 +102,11 @@ def test_empty_pod_level_block_overrides_containers_in_1_34_to_1_36(version, exp
         )
         is expected
     )
+
+
+def test_empty_pod_level_block_is_no_obstacle_to_guaranteed_in_1_37():
+    pod = Pod((make_container(CPU_AND_MEMORY, CPU_AND_MEMORY),), resources=Resources())
+    assert list(find_guaranteed_obstacles(pod, resolve_features("1.37"))) == []
 
 
 def test_pod_level_resources_alone_make_pod_guaranteed():

@@ -10,7 +10,7 @@ from qoslint.k8s.api.features import resolve_features
 from qoslint.k8s.api.pod import Container, ContainerType, Pod, ResourceList, Resources
 from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.api.quantity import parse_quantity
-from qoslint.k8s.kubelet.oom import get_container_oom_score_adjust
+from qoslint.k8s.kubelet.oom import OOMTask, get_container_oom_score_adjust, oom_badness
 
 GIB = 2**30
 
@@ -119,3 +119,9 @@ def test_until_1_33_a_pod_level_block_changes_no_score():
     block = Resources(ResourceList({"memory": parse_quantity("1Gi")}))
     pod = Pod((make_container(), make_container()), resources=block)
     assert [compute_score(pod, make_container(), version=v) for v in ("1.33", "1.34")] == [999, 938]
+
+
+@pytest.mark.parametrize("task", [OOMTask(-1000, GIB), OOMTask(1000, 0)])
+def test_exempt_process_and_process_without_memory_are_never_killed(task):
+    # `mm/oom_kill.c oom_badness` skips OOM_SCORE_ADJ_MIN, and a task without an address space.
+    assert oom_badness(task, 8 * GIB) is None

@@ -315,11 +315,12 @@ def _matches_priority_class(requirement: ScopeRequirement, name: str) -> bool:
 
     A pod without a class has no name to compare, so only the negative operators select it.
     """
+    is_listed = bool(name) and name in requirement.values
     match requirement.operator:
         case "In":
-            return name in requirement.values if name else False
+            return is_listed
         case "NotIn":
-            return name not in requirement.values
+            return not is_listed
         case "Exists":
             return bool(name)
         case "DoesNotExist":

@@ -189,6 +189,7 @@ def make_scope_selector(**requirement):
         (make_scope_selector(**PRIORITY, operator="NotIn", values=["high"]), {}, True),
         # For kube-apiserver 1.34.3, a pod without a class does not have the name "".
         (make_scope_selector(**PRIORITY, operator="In", values=[""]), {}, False),
+        (make_scope_selector(**PRIORITY, operator="NotIn", values=[""]), {}, True),
         (make_scope_selector(**PRIORITY, operator="DoesNotExist"), {}, True),
         (make_scope_selector(scopeName="BestEffort", operator="Exists"), {}, True),
         ({"scopes": ["CrossNamespacePodAffinity"]}, {}, False),

@@ -135,7 +135,7 @@ def _drop_disabled_container_fields(features: Features, container: Container) ->
     result = container
     if result.resize_policy and not features.is_enabled("InPlacePodVerticalScaling"):
         result = result._replace(resize_policy=())
-    if result.type is ContainerType.SIDECAR and not features.is_enabled("SidecarContainers"):
+    if result.type is not ContainerType.CONTAINER and not features.is_enabled("SidecarContainers"):
         result = result._replace(type=ContainerType.INIT, restart_policy=None)
     # Since v1.34 all containers have this field, behind its own gate. Earlier versions reject a
     # disallowed value instead of dropping it.

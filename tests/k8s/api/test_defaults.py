@@ -49,6 +49,8 @@ def test_equal_amount_is_not_a_change():
     ("version", "gates", "field", "policy", "expected"),
     [
         ("1.32", {"SidecarContainers": False}, "containers", "Always", "Always"),
+        # As kube-apiserver 1.32.3 does, although the value is invalid.
+        ("1.32", {"SidecarContainers": False}, "initContainers", "Never", None),
         ("1.34", {"ContainerRestartRules": False}, "initContainers", "Always", "Always"),
     ],
 )

@@ -95,6 +95,14 @@ def test_stated_priority_and_preemption_policy_are_not_changes():
     assert (outcome.admitted, outcome.changes) == (True, ())
 
 
+@pytest.mark.parametrize(
+    ("classes", "cause"), [([], None), ([HIGH], AdmissionCause(0, "PriorityClass", ("value",)))]
+)
+def test_conflicting_priority_points_at_the_class_if_there_is_one(classes, cause):
+    (rejection,) = admit_single(build_pod_spec(priority=7), priority_classes=classes).rejections
+    assert (rejection.path, rejection.cause) == (("priority",), cause)
+
+
 def test_validation_rejects_request_above_defaulted_limit():
     item = {"type": "Container", "default": {"cpu": "1"}}
     outcome = admit_single(

@@ -205,6 +205,10 @@ def test_each_violation_is_rejected_with_field_path():
         ({"type": "example.com/disk"}, []),
         ({"type": "example.com/disk", "default": {"example.com/gpu": "1"}}, []),
         (
+            {"type": "Pod", "max": {"storage": "1"}},
+            ["must be a standard resource for containers"],
+        ),
+        (
             {
                 "type": "Pod",
                 "min": {"cpu": "0"},

@@ -40,6 +40,11 @@ def format_count(number: int, noun: str) -> str:
     return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
+def format_rank(position: int, total: int) -> str:
+    """Format a rank as `3 of 12`. Omit the total if critical pods push the rank above it."""
+    return f"{position} of {total}" if position <= total else str(position)
+
+
 def format_remainder(count: int) -> str:
     """Return ` (and 2 more)` to follow the first of `count` items, or "" if there is only one."""
     return f" (and {count - 1} more)" if count > 1 else ""

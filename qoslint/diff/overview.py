@@ -14,10 +14,12 @@ from qoslint.core.fields import Fields, as_mapping, get_field, get_str
 from qoslint.core.findings import PodChange
 from qoslint.core.grouping import group_by
 from qoslint.diff.matching import pair_clusters, pair_workloads
+from qoslint.diff.moves import iter_largest_effects
 from qoslint.diff.properties import (
     ADMITTED,
     CONTAINER,
     QOS_CLASS,
+    RANK,
     SCORE,
     get_pod_properties,
     iter_resource_properties,
@@ -99,6 +101,9 @@ def _describe_sides(change: WorkloadChange) -> tuple[tuple[str, ...], tuple[str,
         keys = [item.key for item in scores]
         old = {item.key: item.before for item in scores}
         new = {item.key: item.after for item in scores}
+    for key, before, after in iter_largest_effects(change):
+        old[key], new[key] = before, after
+        keys = list(dict.fromkeys([key, *keys] if key.field == RANK else [*keys, key]))
     is_paired = change.before is not None and change.after is not None
     sides = []
     for evaluated, values in ((change.before, old), (change.after, new)):
@@ -175,7 +180,8 @@ def _format_values(values: _Values, keys: Sequence[PropertyKey], is_paired: bool
         parts = []
         for key in own:
             value = values.get(key)
-            name = f"oom_score_adj on {key.node}" if key.field == SCORE else key.field
+            names = {SCORE: f"oom_score_adj on {key.node}", RANK: f"eviction rank on {key.node}:"}
+            name = names.get(key.field, key.field)
             if key.field != CONTAINER and (is_paired or value not in _DEFAULTS):
                 text = "none" if value is None else value
                 parts.append(f"{name} {text}")

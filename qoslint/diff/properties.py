@@ -15,6 +15,7 @@ QOS_CLASS = PropertyKey("qosClass")
 PRIORITY = PropertyKey("priority")
 CONTAINER = "container"
 SCORE = "oomScoreAdj"
+RANK = "evictionRank"
 
 PodProperties = Mapping[PropertyKey, PropertyValue]
 

@@ -62,6 +62,13 @@ class PropertyChange(NamedTuple):
     before: PropertyValue
     after: PropertyValue
 
+    @property
+    def rise(self) -> int:
+        """How much a number rises, which is negative if it falls; 0 for any other value."""
+        if isinstance(self.before, int) and isinstance(self.after, int):
+            return self.after - self.before
+        return 0
+
 
 class FieldChange(NamedTuple):
     """A manifest field that was added, removed or changed; None means absent."""
@@ -144,6 +151,19 @@ class ExposureChange(StrEnum):
     PROTECTED = "protected"
 
 
+class RankMove(NamedTuple):
+    """A workload's move in the eviction order of a node."""
+
+    cluster: str
+    place: str
+    """The cluster as it follows a node's name: ` in cluster prod`, or "" if it is the only one."""
+    node: str
+    before: int
+    after: int
+    totals: tuple[int, int]
+    """The number of pods that can be evicted, at the base and at the head."""
+
+
 class VersionChange(NamedTuple):
     """A chart or remote source whose version changed."""
 
@@ -175,6 +195,9 @@ class WorkloadChange:
     """The requests of the head workload that have measured usage."""
     kubelets: tuple[Kubelet, ...] = ()
     """The node profiles of the cluster in the head revision."""
+    moves: tuple[RankMove, ...] = ()
+    scores: tuple[PropertyChange, ...] = ()
+    """The changed OOM scores of its running containers, on the nodes that can run the pod."""
 
     @property
     def subject(self) -> EvaluatedWorkload:

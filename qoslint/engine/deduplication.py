@@ -24,6 +24,7 @@ from qoslint.core.findings import (
     RelatedLocation,
     Replacement,
     Wording,
+    choose_move,
     describe_values_keys,
 )
 from qoslint.core.span import FieldPath, Span, format_field_path, get_at_path
@@ -157,6 +158,7 @@ def _build_finding(
         targets=_list_targets(items, documents),
         values_keys=first.named_keys,
         details=first.details,
+        move=choose_move(item.move for item in items),
         listing=Listing(
             order=get_group_order(items),
             is_chart_default=_is_chart_default(items),

@@ -10,6 +10,7 @@ One flag for the pod would say the same of these three, so the cause is named by
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -32,6 +33,11 @@ class MemoryBounds(NamedTuple):
     def name(self) -> str | None:
         """The name of the container; None for the pod-level resources."""
         return self.container.name if self.container else None
+
+    @property
+    def excess(self) -> float:
+        """The limit minus the request in billionths of a byte; infinite without a limit."""
+        return (self.limit.nanos or math.inf) - self.request.nanos
 
     @property
     def can_exceed_request(self) -> bool:

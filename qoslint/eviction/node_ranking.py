@@ -20,7 +20,6 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.admission.lifecycle import is_stateful
 from qoslint.cluster.admission.pod_names import build_pod_owner
 from qoslint.cluster.manifests.objects import truncate_label
 from qoslint.cluster.nodes.kubelet import Kubelet
@@ -28,6 +27,7 @@ from qoslint.core.errors import UsageError
 from qoslint.core.measurements import UsageResource
 from qoslint.core.text import join_with_and
 from qoslint.eviction.observed_pods import observe_population
+from qoslint.eviction.order import find_filling_pods, get_tie_order
 from qoslint.eviction.population import Population
 from qoslint.eviction.ranking import (
     BystanderAnalysis,
@@ -128,13 +128,13 @@ def rank_node(
         return None
     candidate_set = build_candidate_set(population, kubelet, query.signal, measured, leaking)
     scenario = build_named_scenario(query.scenario, query.signal, candidate_set, leaking)
-    filling = find_filling_pods(candidate_set, kubelet, query.signal)
+    filling = find_filling_pods(candidate_set.candidates, kubelet, query.signal)
     ranking = build_ranking(
         candidate_set.candidates,
         query.signal,
         pressure.pressure_range,
         scenario,
-        filling if query.scenario == "peak" else (),
+        filling - candidate_set.measured if query.scenario == "peak" else (),
     )
     return NodeRanking(
         cluster,
@@ -148,30 +148,10 @@ def rank_node(
     )
 
 
-def find_filling_pods(candidate_set: CandidateSet, kubelet: Kubelet, signal: Signal) -> set[int]:
-    """Return the unmeasured pods that can exceed their request until the node is full."""
-    if signal_to_resource(signal) in (StarvedResource.INODES, StarvedResource.PIDS):
-        return set()  # Neither can be requested.
-    whole_node = compute_pressure(kubelet, signal).caps.maximum
-    filling = set()
-    for index, candidate in enumerate(candidate_set.candidates):
-        is_unbounded = candidate.usage.hi == whole_node and index not in candidate_set.measured
-        if is_unbounded and candidate.request.value() < whole_node:
-            filling.add(index)
-    return filling
-
-
 def _order_ties(ranking: Ranking, population: Population, measured: Collection[int]) -> Ranking:
-    """List tied pods by the risk that they go first, and Jobs last.
-
-    A pod without a request is always over it. Otherwise a large request is the only sign of a
-    pod that can grow by much, until its usage is measured.
-    """
-
     def get_order(row: RankingRow) -> tuple[int, ...]:
-        member = population.members[row.pod]
         request = 0 if row.pod in measured else ranking.candidates[row.pod].request.nanos
-        return row.position, member.is_job, request > 0, -request, not is_stateful(member.evaluated)
+        return row.position, *get_tie_order(population.members[row.pod], request)
 
     return replace(ranking, rows=tuple(sorted(ranking.rows, key=get_order)))
 

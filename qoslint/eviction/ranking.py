@@ -39,6 +39,7 @@ from qoslint.eviction.bounds import (
     mirror_range,
 )
 from qoslint.eviction.groups import EvictionGroup, classify_candidate
+from qoslint.eviction.order import iter_ranks
 from qoslint.eviction.usage import (
     UNLIMITED,
     CandidateSet,
@@ -46,8 +47,8 @@ from qoslint.eviction.usage import (
     PressureRange,
     UsageScenario,
 )
-from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO
-from qoslint.k8s.eviction.ranking import exceeds_request, get_rank_key_function, rank_for_eviction
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT
+from qoslint.k8s.eviction.ranking import exceeds_request, get_rank_key_function
 from qoslint.k8s.kubelet.thresholds import Signal
 
 _ALL_BOUNDS = RankBoundKind.EARLIEST, RankBoundKind.LATEST
@@ -271,9 +272,7 @@ def build_ranking(
 ) -> Ranking:
     """Rank the pods in `scenario`, and compute bounds that are independent of it.
 
-    `filling` are the pods to which the scenario gives the whole node. They cannot all have it, so
-    subtracting their requests would only sort them by smallest request. In a real node, whichever
-    grows most goes first, so those of one priority tie.
+    For `filling`, see `order.iter_ranks`.
     """
     curves = build_key_curves(candidates, signal)
     among_all = _compute_extents(curves, range(len(candidates)), pressure_range)
@@ -283,14 +282,11 @@ def build_ranking(
         among_victims = _compute_extents(curves, evictable, pressure_range)
 
     usages = scenario.resolve_usages(candidates)
-    inputs = [candidate.with_usage(usages[index]) for index, candidate in enumerate(candidates)]
-    for index in filling:
-        inputs[index] = inputs[index]._replace(request=ZERO)
     rows: list[RankingRow] = []
-    for tied in rank_for_eviction(inputs, signal):
-        position = len(rows) + 1
+    for position, tied in iter_ranks(candidates, signal, usages, filling):
         for index in tied:
             request_nanos = candidates[index].request.nanos
+            usage = candidates[index].with_usage(usages[index]).usage
             extent, victim_extent = among_all.by_pod[index], among_victims.by_pod.get(index)
             witnesses = [*_build_witnesses(among_all, index, _ALL_BOUNDS, pressure_range)]
             if victim_extent:
@@ -301,7 +297,7 @@ def build_ranking(
                 tie=len(tied) > 1,
                 fills_node=index in filling,
                 usage=usages[index],
-                exceeds_request=exceeds_request(signal, inputs[index].usage, request_nanos),
+                exceeds_request=exceeds_request(signal, usage, request_nanos),
                 overage_nanos=usages[index] * NANOS_PER_UNIT - request_nanos,
                 earliest=extent.earliest,
                 latest=extent.latest,

@@ -8,6 +8,7 @@ from functools import cache, cached_property
 from typing import Unpack
 
 from qoslint.api import Paths, list_paths
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.config.overrides import Options
 from qoslint.core.findings import ChangeOverview, Coverage, FieldRef, Location, LossKind, Notice
@@ -16,6 +17,7 @@ from qoslint.diff.compare import compare_clusters
 from qoslint.diff.coverage import CoverageLoss
 from qoslint.diff.fields import find_renames
 from qoslint.diff.impact import ChangeSet, group_by_cause, iter_comparison_refs
+from qoslint.diff.moves import add_moves, list_ranked_groups
 from qoslint.diff.overview import iter_rescaled_workloads, list_pod_changes, sum_by_cluster
 from qoslint.diff.records import Comparison, LostSettings, RestoredValue, RevisionRef, RevisionSide
 from qoslint.diff.references import (
@@ -113,6 +115,14 @@ class ComparedRevisions:
             find_uncompared_input(base, head),
             self._find_environments(),
         )
+
+    def list_affected_clusters(self) -> list[EvaluatedCluster]:
+        """Return the head's clusters in which the change alters an object, a pod or a node."""
+        names = {name for name, _ in _list_objects(self.base) ^ _list_objects(self.head)}
+        names.update(change.subject.cluster for change in self.comparison.workloads)
+        names.update(node.cluster for node in self.comparison.nodes)
+        clusters = self.head.clusters
+        return [item for item in clusters if names & list_ranked_groups(item, clusters)]
 
     def _find_environments(self) -> dict[str, str]:
         """Return the variant of each group of standalone targets, by the name of the group."""
@@ -255,6 +265,11 @@ class ComparedRevisions:
         return is_excluded and self.head.read_text(file) == self.base.read_text(file)
 
 
+def _list_objects(state: ProjectState) -> set[tuple[str, str]]:
+    clusters = (item.cluster for item in state.clusters if item.kubelets)
+    return {(cluster.name, obj.document.text) for cluster in clusters for obj in cluster.objects}
+
+
 def _iter_siblings(
     state: ProjectState, use: PatchUse, file: str
 ) -> Iterator[tuple[TargetStatus, PatchResult]]:
@@ -309,6 +324,7 @@ def compare_revisions(pair: RevisionPair, head: ProjectState) -> ComparedRevisio
     head = replace(head, discovery=head.discovery.add_notices(submodules))
     comparison = compare_clusters(base.clusters, head.clusters)
     workloads = drop_uncompared_workloads(comparison.workloads, base, head, files)
+    workloads = add_moves(workloads, base.all_clusters, head.all_clusters)
     comparison = replace(comparison, workloads=workloads)
     sided_refs = dict.fromkeys(iter_comparison_refs(comparison))
     locations: dict[RevisionRef, Location] = {}

@@ -53,6 +53,7 @@ from qoslint.gate.way_out import add_way_out
 from qoslint.project.check import (
     CheckResult,
     RuleRun,
+    add_orders,
     build_report,
     collect_shown_texts,
     finish_findings,
@@ -138,6 +139,7 @@ def _check_against(
     reported = _iter_possibly_reported(run.baseline_match.new, base_groups, compared)
     run = trace_findings(run, reported, head)
     result = build_report(keep_causes(_drop_change_rules(run), head), head)
+    full_report = add_orders(result.report, compared.list_affected_clusters(), head)
     groups = run.baseline_match.new
     loss_evidence = LossEvidence(compared, chain(*base_groups, accepted), run)
     selected, omissions = _select_findings(
@@ -150,7 +152,7 @@ def _check_against(
     gaps += select_gaps(run.remarks)
     gaps += list(_iter_lowered_errors(findings, gaps))
     report = replace(
-        result.report,
+        full_report,
         findings=findings,
         rules=tuple(rule.describe() for rule in run.rules),
         notices=(
@@ -177,7 +179,7 @@ def _check_against(
     gated = report_new_suppressions(CheckResult(report, texts), audited)
     violations = dict(zip(map(_identify, findings), selected, strict=True))
     return ChangeCheckResult(
-        _add_causing_edits(gated, violations, finder, compared), result.report, compared
+        _add_causing_edits(gated, violations, finder, compared), full_report, compared
     )
 
 

@@ -8,7 +8,13 @@ from functools import partial
 from itertools import chain
 from typing import NamedTuple
 
-from qoslint.cluster.admission.summary import summarize_clusters, summarize_pods
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
+from qoslint.cluster.admission.summary import (
+    UNKNOWN,
+    get_pod_status,
+    summarize_clusters,
+    summarize_pods,
+)
 from qoslint.config.file import locate_project_refs
 from qoslint.config.rule_pages import RulePack, RulePage
 from qoslint.config.rules import load_pages
@@ -54,7 +60,7 @@ from qoslint.project.tracing import list_shown_violations, trace_for_filters, tr
 from qoslint.project.unchecked_definers import lower_if_defined_elsewhere
 from qoslint.project.undeployed_values import suggest_exclusion
 from qoslint.reports.common.prose import list_environments
-from qoslint.source.document import InvalidDocument
+from qoslint.source.document import InvalidDocument, Route
 from qoslint.usage.sizing import MeasuredRequest, iter_measured_requests
 
 _NO_CHANGE = ChangeInput()
@@ -94,7 +100,23 @@ def check_state(state: ProjectState) -> CheckResult:
         checked=tuple(summarize_clusters(state.clusters, state.selected.plan.targets)),
         has_config=state.config.file is not None,
     )
-    return replace(result, report=report)
+    return replace(result, report=add_orders(report, state.clusters, state))
+
+
+def add_orders(report: Report, clusters: Iterable[EvaluatedCluster], state: ProjectState) -> Report:
+    """Add the eviction order of each declared node. It covers the whole node, whatever the PATH."""
+    whole = [include_context(cluster) for cluster in clusters if cluster.kubelets]
+    if not whole:
+        return report
+    from qoslint.eviction.order import rank_at_limits  # Most runs declare no node.
+
+    orders = [rank_at_limits(item, kubelet)[0] for item in whole for kubelet in item.kubelets]
+    discovery, names = state.discovery, {item.cluster.name for item in whole}
+    unread = {target.route for target in discovery.plan.unrendered}
+    unread.update(map(Route, chain(*discovery.not_understood.values())))
+    statuses = (get_pod_status(workload) for item in whole for workload in item.workloads)
+    is_partial = UNKNOWN in statuses or any(state.selector.may_apply_in(i, names) for i in unread)
+    return replace(report, orders=tuple(orders), has_partial_orders=is_partial)
 
 
 def run_rules(

@@ -68,8 +68,9 @@ class RunSpec:
         if config.usage or config.snapshots or config.rendering.fetch.locked:
             return Extent.PROJECT
         extent = self.needs.extent
-        if any(spec.complete or spec.is_namespace_trusted for spec in config.clusters):
-            # Any target that fails makes a missing class or LimitRange uncertain.
+        specs = config.clusters
+        if any(spec.complete or spec.is_namespace_trusted or spec.nodes for spec in specs):
+            # Any target can fail and so hide a class or LimitRange, or have a pod on a node.
             extent = max(extent, Extent.CLUSTER)
         for wider in Extent:
             if wider > extent and self.reads(wider, contents):

@@ -42,6 +42,7 @@ def make_changed_workload(
         "causes": list(causes),
         "resize": None,
         "exposure": None,
+        "effects": [],
     }
 
 
@@ -180,7 +181,7 @@ def test_qos_class_change_comes_first(render):
     assert re.findall(r"shop/(\w+)", text) == ["z", "a"]
 
 
-def test_oom_score_is_hidden_unless_it_is_the_only_change():
+def test_oom_score_that_is_no_effect_is_hidden_unless_it_is_the_only_change():
     score = make_difference("oomScoreAdj", "app")
     for differences, shown in (([score], True), ([make_difference("qosClass"), score], False)):
         document = make_document([make_changed_workload("a", differences=differences)])

@@ -280,9 +280,9 @@ def test_rank_fits_a_small_terminal():
     document = json.loads(CliRunner().invoke(cli, ["rank", str(EXAMPLE), "-o", "json"]).stdout)
     lines = render_rankings(document, Style(width=80, is_terminal=True)).splitlines()
     assert lines[1:4] == [
-        "#  WORKLOAD                  QOS         PRIO  REQUEST  LIMIT     NOTE",
+        "#  WORKLOAD                  QOS         PRIO  REQUEST  LIMIT      OOM  NOTE",
         "Can exceed their request, so evicted first: 4 pods, 1 with no request",
-        "1  batch/batch-import        Burstable   -100  2Gi      no limit",
+        "1  batch/batch-import        Burstable   -100  2Gi      no limit   697",
     ]
     assert len(lines) <= 20
 

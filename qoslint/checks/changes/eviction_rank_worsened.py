@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import replace
 from functools import partial
@@ -9,28 +10,60 @@ from functools import partial
 from qoslint.analysis.equal_amounts import describe_equal_amounts
 from qoslint.analysis.priorities import PRIORITY_CLASS_PATH, is_priority_field
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.lifecycle import is_stateful
 from qoslint.cluster.admission.vertical_scaling import (
     apply_least_requests,
     describe_needed_minimum,
     list_exposing_requests,
 )
-from qoslint.cluster.admission.wording import describe_container
-from qoslint.core.findings import OBJECT, FieldRef, Problem
+from qoslint.cluster.admission.wording import capitalize_first, describe_container
+from qoslint.cluster.assembly.names import rank_environment
+from qoslint.core.findings import (
+    OBJECT,
+    BuiltinProblem,
+    FieldRef,
+    MoveSentence,
+    Problem,
+    choose_move,
+)
 from qoslint.core.span import get_at_path
-from qoslint.core.text import join_truncated
+from qoslint.core.text import format_rank, join_truncated, join_with_and
 from qoslint.diff.messages import EXPOSURE_CLAUSES, describe_change_causes
 from qoslint.diff.records import CauseKind, ExposureChange, WorkloadChange
 from qoslint.engine.consequences import find_resources_owner
 from qoslint.eviction.exposure import MemoryBounds, iter_memory_bounds, list_exposing_bounds
+from qoslint.eviction.usage import compute_max_memory
 from qoslint.k8s.api.pod import MEMORY
+from qoslint.k8s.api.pod_resources import compute_eviction_requests
+
+_MIN_SCORE_RISE = 50  # The request then falls by 5% of the node's memory.
 
 
 def check_change(change: WorkloadChange) -> Iterator[Problem]:
-    """Report a pod or container that can newly exceed its memory request, and a lower priority."""
+    """Report what lets a pod be evicted or killed earlier. The first problem states its move."""
     if change.after is None or change.after.evictable is None:
         return
+    move = choose_move(_describe_moves_ahead(change))
+    for problem in _iter_problems(change):
+        yield replace(BuiltinProblem.from_problem(problem), move=move)
+        move = None
+
+
+def _describe_moves_ahead(change: WorkloadChange) -> Iterator[MoveSentence]:
+    label, is_stateless = change.subject.label, not is_stateful(change.subject)
+    for cluster, place, node, before, after, (old_total, new_total) in change.moves:
+        if after < before:
+            precedence = is_stateless, rank_environment(cluster), after - before, after
+            rank = format_rank(after, new_total) if before <= old_total else after
+            text = f"On node {node}{place}, {label} moves from rank {before} to {rank}"
+            yield MoveSentence(precedence, text)
+
+
+def _iter_problems(change: WorkloadChange) -> Iterator[Problem]:
     if change.exposure in (ExposureChange.EXPOSED, ExposureChange.FURTHER_EXPOSED):
         yield _describe_exposure(change)
+    elif (change.moves or change.scores) and is_stateful(change.subject):
+        yield from _check_stateful_pod(change)
     priority = change.find_difference("priority")
     if priority is None:
         return
@@ -38,7 +71,7 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
     if isinstance(before, int) and isinstance(after, int) and after < before:
         causes = describe_change_causes(_select_edits(change, is_priority_field))
         yield Problem(
-            change.after.workload.field_ref(PRIORITY_CLASS_PATH),
+            change.subject.workload.field_ref(PRIORITY_CLASS_PATH),
             f"The priority of {OBJECT} falls from {before} to {after}, so it can be evicted "
             f"earlier. This is because {causes}.",
             help=f"Use a PriorityClass with a value of at least {before}.",
@@ -78,6 +111,64 @@ def _list_causes(change: WorkloadChange) -> list[MemoryBounds]:
         return list_exposing_bounds(pod, effective.features)
     bounds = iter_memory_bounds(pod, effective.features)
     return [item for item in bounds if item.name in change.exposed_containers]
+
+
+def _check_stateful_pod(change: WorkloadChange) -> Iterator[Problem]:
+    """Report a pod that could exceed its request already, if its own edit makes that worse."""
+    assert change.before is not None
+    assert change.subject.effective is not None
+    old_request, old_excess, old = _measure_memory(change.before)
+    request, excess, new = _measure_memory(change.subject)
+    if old_excess <= 0 or excess <= 0 or request > old_request:
+        return
+    # The score comes first, because the help for a larger excess can leave the request too low.
+    score = max(change.scores, key=lambda item: item.rise, default=None)
+    if score and score.rise >= _MIN_SCORE_RISE and request < old_request:
+        claim = (
+            f"On node {score.key.node}, the oom_score_adj of {score.key.container!r} in {OBJECT} "
+            f"rises from {score.before} to {score.after}, so it is OOM-killed sooner"
+        )
+        names = [name for name in new if name in old and _list_reversals(old[name], new[name])]
+        steps = (step for name in names for step in _list_reversals(old[name], new[name]))
+        advice = (
+            f"{capitalize_first(join_with_and(steps))}. Measured usage can justify the cut: a "
+            "lower request is accepted if it covers the peak that `qoslint snapshot` measures."
+        )
+    elif excess > old_excess and any(move.after < move.before for move in change.moves):
+        claim = f"{OBJECT} can now exceed its memory request by more, so it can be evicted earlier"
+        former = {name: bounds.excess for name, bounds in old.items()}
+        names = [name for name, bounds in new.items() if bounds.excess > former.get(name, 0)]
+        limits = [(new[name].container, new[name].limit) for name in names]
+        advice = describe_equal_amounts(MEMORY, limits, change.subject.effective, change.kubelets)
+    else:
+        return
+    measured = (item for item in change.measured if item.resource == MEMORY)
+    fits = {item.container: item.usage.peak <= item.request for item in measured}
+    is_request_enough = all(fits.get(name, fits.get(None)) for name in names)
+    change = _select_edits(change, partial(_may_expose, names))
+    if not is_request_enough and any(cause.kind is CauseKind.TEMPLATE for cause in change.causes):
+        message = f"{claim}. This is because {describe_change_causes(change)}."
+        yield Problem(change.primary_ref, message, help=advice)
+
+
+def _measure_memory(item: EvaluatedWorkload) -> tuple[int, float, dict[str | None, MemoryBounds]]:
+    """Return a pod's request in bytes, by how much it can exceed that, and its containers."""
+    assert item.effective is not None
+    pod, features = apply_least_requests(item.effective.pod, item.scaled), item.effective.features
+    request = compute_eviction_requests(pod, features)[MEMORY].value()
+    excess = (compute_max_memory(pod, features) or math.inf) - request
+    return request, excess, {bounds.name: bounds for bounds in iter_memory_bounds(pod, features)}
+
+
+def _list_reversals(old: MemoryBounds, new: MemoryBounds) -> list[str]:
+    """Name a request that falls, and a limit that no longer admits it or would be reported next."""
+    owner, steps = describe_container(new.container), []
+    if new.request.nanos < old.request.nanos:
+        steps.append(f"set the memory request of {owner} back to {old.request}")
+    if not old.request.nanos <= (new.limit.nanos or math.inf) <= (old.limit.nanos or math.inf):
+        limit = f"the memory limit of {owner}"
+        steps.append(f"set {limit} back to {old.limit}" if old.limit.nanos else f"remove {limit}")
+    return steps
 
 
 def _select_edits(

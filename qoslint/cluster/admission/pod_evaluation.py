@@ -107,6 +107,11 @@ class PodEvaluation:
                 if container.type is not ContainerType.INIT:
                     yield ContainerOomScore(kubelet, path, container, score)
 
+    def find_highest_score(self, kubelet: Kubelet) -> int | None:
+        """Return the highest score of the running containers; None on Windows or a generic node."""
+        scores = (item.score for item in self.iter_running_scores() if item.kubelet is kubelet)
+        return max(scores, default=None)
+
     @property
     def is_demoted_by_init(self) -> bool:
         """Whether only init containers and sidecars make the pod Burstable.

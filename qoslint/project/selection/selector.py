@@ -252,7 +252,7 @@ class Selector:
             if self._discovery.plan.graph.is_ignored(route):
                 continue
             # Under the paths, only a failure that predates the change is unselected.
-            may_apply = not self._is_under_paths(item) and self._may_apply_in(route, clusters)
+            may_apply = not self._is_under_paths(item) and self.may_apply_in(route, clusters)
             is_context = may_apply and _has_mention(item, _has_context, read)
             # A target may look standalone only because its deployer is broken.
             if is_context or (has_standalone and _has_mention(item, find_deploying_kinds, read)):
@@ -265,7 +265,8 @@ class Selector:
                     evidence=Evidence(Fault.NEEDS_ACTION),
                 )
 
-    def _may_apply_in(self, route: Route, clusters: set[str]) -> bool:
+    def may_apply_in(self, route: Route, clusters: set[str]) -> bool:
+        """Return whether the objects of a route may be in one of the clusters."""
         graph = self._discovery.plan.graph
         # A standalone target without a variant is common to all variants.
         if self.router.is_standalone(route) and not graph.variants.find(route):

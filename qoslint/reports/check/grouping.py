@@ -33,6 +33,7 @@ from qoslint.core.findings import (
     RuleInfo,
     Severity,
     Wording,
+    choose_move,
     describe_values_keys,
 )
 from qoslint.core.grouping import group_by
@@ -212,6 +213,8 @@ def _build_list(
     if edit and all(item.edit_elsewhere == edit for item in findings):
         title = join_sentences(title, describe_causing_edit(first))
         entries = [[replace(item, causing_edit=None) for item in alike] for alike in entries]
+    if move := choose_move(item.move for item in findings):
+        title = join_sentences(title, f"{move.text}.")
     sections = []
     for advice, members in group_by(entries, lambda alike: _get_wording(alike[0]).advice).items():
         advice = advice or (rule.help if rule else "")

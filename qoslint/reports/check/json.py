@@ -17,6 +17,7 @@ from qoslint.core.findings import (
     Coverage,
     Finding,
     Location,
+    NodeOrder,
     PodSummary,
     RelatedLocation,
     Remark,
@@ -32,6 +33,7 @@ from qoslint.source.annotated_yaml import iter_block_lines
 
 SCHEMA_VERSION: Final = 1
 """Incremented on incompatible changes."""
+_MAX_RANKED = 100
 
 
 class _LocationJson(TypedDict):
@@ -190,6 +192,8 @@ class ReportDocument(TypedDict):
     """Every effective pod, by cluster, namespace, kind and name."""
     clusters: list[_ClusterJson]
     """The clusters and variants that were checked, by name; empty for a check of a change."""
+    evictionOrder: list[NodeOrder]
+    """One for each declared node. For a change, only in the clusters that it affects."""
     coverage: _CoverageJson
     """Counts of checked and unchecked input; files = read + skipped + notUnderstood."""
     notices: list[_NoticeJson]
@@ -216,12 +220,19 @@ def build_report_document(report: Report) -> ReportDocument:
         ],
         "pods": [_serialize_pod(pod) for pod in sorted(report.pods, key=_pod_sort_key)],
         "clusters": sorted(map(_serialize_cluster, report.checked), key=itemgetter("name")),
+        "evictionOrder": serialize_orders(report),
         "coverage": _serialize_coverage(report.coverage),
         "notices": [_serialize_notice(notice) for notice in report.notices],
         "failedChecks": list(report.failed_checks),
         "rules": [_serialize_rule(rule) for rule in report.rules],
     }
     return cast("ReportDocument", _escape_strings(raw))
+
+
+def serialize_orders(report: Report) -> list[NodeOrder]:
+    """Return the first workloads of each declared node, with hidden characters escaped."""
+    orders = [{**item, "workloads": item["workloads"][:_MAX_RANKED]} for item in report.orders]
+    return cast("list[NodeOrder]", _escape_strings(orders))
 
 
 def _escape_strings(value: object) -> object:

@@ -41,6 +41,7 @@ from qoslint.reports.check.gaps import (
     summarize_groups,
 )
 from qoslint.reports.check.grouping import describe_other_objects
+from qoslint.reports.check.order import format_orders
 from qoslint.reports.check.sizing import SAMPLE_CAVEAT, build_sizing_steps
 from qoslint.reports.check.summary import (
     count_checked_pods,
@@ -66,6 +67,7 @@ _LIST_BUDGET = 3_000
 
 def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     """Render the result, the findings, the changed pods and the unchecked input."""
+    order = render_markdown(format_orders(report)) if style.verbosity >= 0 else ""
     style = replace(style, verbosity=max(style.verbosity, 0))
     shown = omit_summarized_findings(report, style)
     lines = [f"### {_describe_result(shown, report.is_failing)}", ""]
@@ -74,6 +76,7 @@ def render(report: Report, texts: SourceTextLookup, style: Style) -> str:
     lines += _format_list([f"- **Failure:** {_escape(reason)}" for reason in reasons])
     lines += _format_findings(shown)
     lines += _format_pods(report)
+    lines += [order] if order else []
     lines += _format_unchecked(report, style)
     lines += _fold("Details", list(_format_details(report)))
     return "\n".join([*lines, _MARKER, ""])
@@ -123,7 +126,7 @@ def _format_finding(finding: Finding, rule: RuleInfo | None, report: Report) -> 
     others = describe_other_objects(replace(finding, clusters=()))
     sentences = filter(None, [finding.message, where and f"This applies {where}.", others])
     lines = [f"**{str(finding.severity).capitalize()}:** {_escape(join_sentences(*sentences))}"]
-    lines += [f"• {_escape(line)}" for line in finding.details]
+    lines += [f"• {_escape(line)}" for line in finding.shown_details]
     if remedy := finding.help or (rule and rule.help):
         lines.append(f"**Fix:** {_escape(remedy)}")
     if finding.way_out:

@@ -41,6 +41,7 @@ from qoslint.reports.check.findings import (
     make_line_lookup,
     prepare_findings,
 )
+from qoslint.reports.check.json import serialize_orders
 
 MAX_RELATED_LOCATIONS = 100
 """The number of locations that GitHub shows per result."""
@@ -299,6 +300,7 @@ def _build_run(report: Report, alerts: Sequence[om.Result], dropped: int) -> obj
         original_uri_base_ids={_URI_BASE_ID: root},
         automation_details=_build_automation_details(report.category),
         invocations=[invocation],
+        properties={"evictionOrder": serialize_orders(report)} if report.orders else None,
     )
 
 

@@ -29,6 +29,7 @@ from qoslint.reports.check.gaps import (
     omit_summarized_findings,
     summarize_groups,
 )
+from qoslint.reports.check.order import format_orders
 from qoslint.reports.common.console import Cell, Column, ListItem, Role, Table, join, styled
 from qoslint.reports.common.prose import describe_places, label_places, list_environments
 from qoslint.source.annotated_yaml import iter_block_lines
@@ -64,6 +65,7 @@ def format_unchecked_lines(report: Report, style: Style) -> Iterator[str]:
 def format_summary(report: Report, style: Style) -> Iterator[Cell | ListItem | Table]:
     """Yield the closing lines of a report, ending with the overall result."""
     if style.verbosity >= 0:
+        yield from format_orders(report)
         yield from format_checked(report)
     yield from _format_gaps(_list_entries(list_unreported_groups(report, style), style))
     yield from _format_notices(report, style)

@@ -243,7 +243,7 @@ def _format_finding(
     remark = "" if is_shown else f" {_describe_inexact_line(finding)}"
     if finding.severity >= min_full and not has_private_field(finding):
         yield from _format_source(location, lines, style, role, remark)
-    yield from (f"  - {sanitize_text(line)}" for line in finding.details)
+    yield from (f"  - {sanitize_text(line)}" for line in finding.shown_details)
     if cause := describe_causing_edit(finding):
         yield join("  ", styled("note:", "note"), f" {cause}")
     related = finding.related if style.verbosity > 0 else finding.related[:_MAX_RELATED]

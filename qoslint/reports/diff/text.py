@@ -225,7 +225,8 @@ def _omit_upgraded(document: DiffDocument) -> list[WorkloadChangeJson]:
     for item in document["workloads"]:
         name = item["cluster"], f"{item['namespace']}/{item['kind']}/{item['name']}"
         has_context = any(document["causes"][n]["kind"] != "template" for n in item["causes"])
-        if name not in upgraded or has_context or _is_newly_rejected(item):
+        is_moved = any(effect["field"] == "evictionRank" for effect in item["effects"])
+        if name not in upgraded or has_context or is_moved or _is_newly_rejected(item):
             workloads.append(item)
     return workloads
 
@@ -471,7 +472,7 @@ def _describe_workload(workload: WorkloadChangeJson, verbose: bool) -> Iterator[
         differences = [
             item for item in differences if item["field"] != "oomScoreAdj"
         ] or differences
-    yield from map(_format_difference, differences)
+    yield from map(_format_difference, (*differences, *workload["effects"]))
     if summary and _is_newly_rejected(workload):
         yield from (f"{item['by']}: {item['message']}" for item in summary["rejections"])
     if exposure := workload["exposure"]:
@@ -485,6 +486,8 @@ def _format_difference(difference: DifferenceJson) -> str:
     if field == "admitted":
         before, after = ADMISSION_LABELS[before], ADMISSION_LABELS[after]
     values = format_transition(before, after)
+    if field == "evictionRank":
+        return f"eviction rank on {difference['node']}: {values}"
     if difference["container"] is None:
         return f"{_MAJOR_FIELDS.get(field, field)}: {values}"
     owner = format_container_label(difference["container"], difference["containerType"] or "")

@@ -31,7 +31,7 @@ from qoslint.reports.rank.prose import (
     shorten_pod_names,
 )
 
-WORKLOAD_COLUMN = Column("WORKLOAD", shrink=1, has_names=True)
+WORKLOAD_COLUMN = Column("WORKLOAD", shrink=1, has_names=True, overflows=True)
 _SORT_KEYS = {
     "noStats": "not running",
     "aboveRequest": "over request",

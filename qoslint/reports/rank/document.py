@@ -7,7 +7,6 @@ from dataclasses import replace
 from itertools import islice
 from typing import Annotated, Literal, TypedDict
 
-from qoslint.analysis.priorities import has_raised_priority
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.lifecycle import is_stateful
 from qoslint.cluster.nodes.fit import RequestExcess
@@ -181,6 +180,8 @@ class RankingRowJson(SortKeysJson, UsageRangeJson):
     """
     qosClass: QosClassJson
     """The QoS class. It is not a sort key."""
+    oomScoreAdj: int | None
+    """The highest score of its running containers. None on a generic node, and on Windows."""
     group: Annotated[str, Choices(*EvictionGroup)]
     autoscaled: bool
     """Whether `request` is the least that a vertical autoscaler may set, not the written one."""
@@ -188,8 +189,6 @@ class RankingRowJson(SortKeysJson, UsageRangeJson):
     """Whether the pod is of a StatefulSet or an operator's database, or has a volume claim."""
     job: bool
     """Whether the pod runs to completion."""
-    highPriority: bool
-    """Whether its priority is positive and above the default."""
     uncertain: bool
     """Whether it is within its request only if unknown input, such as an injector, adds nothing."""
     limit: str | None
@@ -505,11 +504,11 @@ def serialize_row(
         "victimLatest": row.victim_latest and _serialize_bound(row.victim_latest),
         "pod": node_ranking.names[row.pod],
         "qosClass": str(member.evaluation.qos),
+        "oomScoreAdj": member.evaluation.find_highest_score(node_ranking.kubelet),
         "group": str(group),
         "autoscaled": candidate.request.nanos != written.nanos,
         "stateful": is_stateful(member.evaluated),
         "job": member.is_job,
-        "highPriority": has_raised_priority(member.evaluation.effective),
         "uncertain": is_group_uncertain(group, member.evaluated),
         "limit": None if limit is None else usage_to_quantity(signal, limit).canonical(),
         "measured": row.pod in node_ranking.measured,

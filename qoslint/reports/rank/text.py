@@ -40,7 +40,7 @@ _MAX_ROWS = 20
 _LEADING_ROWS = 5
 """The number of rows that a cut table keeps for their rank alone."""
 _ROWS_WITHOUT_REQUEST = 5
-_NOTE_COLUMN = Column("NOTE", shrink=2, min_width=len("high priority,"), wraps=True)
+_NOTE_COLUMN = Column("NOTE", shrink=2, min_width=len("unmeasured"), wraps=True)
 
 
 class _Section(Enum):
@@ -194,6 +194,10 @@ def _build_table(
         Column("REQUEST"),
         Column("LIMIT" if _is_at_limits(ranking, scenario) else "USAGE"),
     ]
+    scores = ["-" if row["oomScoreAdj"] is None else str(row["oomScoreAdj"]) for row in rows]
+    if signal == "memory.available" and not ranking["node"]["generic"]:
+        columns.append(Column("OOM", "right"))
+        cells = [[*row, score] for row, score in zip(cells, scores, strict=True)]
     notes = [", ".join(_list_notes(row, ranking)) for row in rows]
     if any(notes):
         columns.append(_NOTE_COLUMN)
@@ -247,10 +251,6 @@ def _list_notes(row: RankingRowJson, ranking: RankingJson) -> Iterator[str]:
         yield "stateful"
     if row["job"]:
         yield "job"
-    # The owner of such a pod may believe that its priority protects it.
-    is_exposed = row["group"] == EvictionGroup.EXPOSED and not is_count_signal(ranking["signal"])
-    if row["highPriority"] and is_exposed:
-        yield "high priority"
     if ranking["measured"] and row["hasStats"] and not row["measured"]:
         yield "unmeasured"
 

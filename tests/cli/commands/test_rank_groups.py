@@ -47,15 +47,15 @@ def make_release(count):
 def test_pods_are_grouped_in_the_order_of_the_kubelet(run_rank):
     lines = run_rank("-q", text=FOUR_PODS + CRITICAL).stdout.splitlines()
     assert [" ".join(line.split()) for line in lines[1:]] == [
-        "# WORKLOAD QOS PRIO REQUEST LIMIT NOTE",
+        "# WORKLOAD QOS PRIO REQUEST LIMIT OOM",
         "Can exceed their request, so evicted first: 3 pods, 1 with no request",
-        "1= default/a BestEffort 0 none no limit",
-        "1= default/c Burstable 0 512Mi no limit",
-        "3 default/b Burstable 1000 512Mi no limit high priority",
+        "1= default/a BestEffort 0 none no limit 1000",
+        "1= default/c Burstable 0 512Mi no limit 875",
+        "3 default/b Burstable 1000 512Mi no limit 875",
         "Cannot exceed their request: 1 pod",
-        "5 default/d Burstable 0 1Gi 1Gi",
+        "5 default/d Burstable 0 1Gi 1Gi 750",
         "Never evicted (critical): 1 pod",
-        "- default/dns BestEffort system none no limit",
+        "- default/dns BestEffort system none no limit 1000",
     ]
 
 
@@ -68,7 +68,7 @@ def test_measured_usage_decides_the_group(run_rank):
 def test_an_unmeasured_pod_is_not_reported_as_safe(run_rank):
     text = run_rank("--usage", "usage.txt", usage="usage: {default/Pod/b: {memory: 1Mi}}").stdout
     assert "Over their request or not measured, so evicted first: 2 pods" in text
-    assert re.search(r"default/c .* no limit +unmeasured\n", text)
+    assert re.search(r"default/c .* no limit +875 +unmeasured\n", text)
 
 
 def test_a_pod_with_an_unknown_sidecar_is_not_reported_as_safe(run_rank):

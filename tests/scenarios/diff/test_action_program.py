@@ -183,3 +183,33 @@ def test_summary_lists_only_the_gaps_of_the_change(create_job, history, capfd):
     assert "shop/web" not in result.summary + capfd.readouterr().out
     assert "-v" not in result.summary
     assert "shop/web" in Path(result.outputs["sarif-file"]).read_text("utf-8")
+
+
+def test_move_ahead_is_annotated_commented_and_uploaded(create_job, history):
+    def build(limit):
+        container = format_container(format_memory("1Gi", limit))
+        text = format_workload("ledger", container, kind="StatefulSet")
+        return {"prod/ledger.yaml": text.replace(", limits", ",\n            limits")}
+
+    web = format_workload("web", format_container(format_memory("512Mi", "1Gi")))
+    config = (
+        "nodes: [{name: general, capacity: {cpu: '4', memory: 8Gi}}]\n"
+        "clusters: [{name: dev, paths: [dev]}, {name: prod, paths: [prod]}]\n"
+    )
+    history.commit({".qoslint.yaml": config, "dev/web.yaml": web, "prod/web.yaml": web})
+    history.commit(build("1100Mi")).commit(build("4Gi"))
+    result = run(create_job(since="HEAD~1", fetch="false", comment="true"))
+    annotations, comment, sarif = (
+        Path(result.outputs[name]).read_text("utf-8")
+        for name in ("annotations", "comment-file", "sarif-file")
+    )
+    assert result.outputs["exit-code"] == "0"
+    line = build("4Gi")["prod/ledger.yaml"].partition("4Gi")[0].count("\n") + 1
+    [warning] = [text for text in annotations.splitlines() if text.startswith("::warning")]
+    assert warning.startswith(f"::warning file=prod/ledger.yaml,line={line},")
+    assert "moves from rank 2 to 1 of 2" in warning
+    assert "| Burstable<br>eviction rank on general: 2 of 2<br>" in comment
+    assert "| Burstable<br>eviction rank on general: 1 of 2<br>" in comment
+    [order] = json.loads(sarif)["runs"][0]["properties"]["evictionOrder"]
+    assert order["cluster"] == "prod"
+    assert [item["name"] for item in order["workloads"]] == ["ledger", "web"]

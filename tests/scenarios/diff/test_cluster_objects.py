@@ -144,6 +144,7 @@ PriorityClass low changed (levels.yaml:9)
   value: 10 → 5000
   Deployment shop/batch (batch.yaml:3)
     priority: 10 → 5000
+    eviction rank on n16: 1 of 2 → 2 of 2
 
 Compared HEAD~1 (9e300c2f273a) with the working tree.
 """

@@ -1,0 +1,2 @@
+nodes:
+  - eks/m6i.large

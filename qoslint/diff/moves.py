@@ -1,0 +1,104 @@
+"""The effect of a change on the eviction order and the OOM scores of the declared nodes.
+
+A new or deleted pod shifts many ranks, but changes nobody's risk. So a workload moves ahead only if
+its rank number falls, and it no longer follows some pod that both revisions have. In a tie, neither
+follows. If `1 web, 2 db, 3 cache` becomes `1 web, 1 db, 3 new, 4 cache`, only db moves.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Hashable, Iterator, Sequence
+from dataclasses import replace
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.names import get_shown_name
+from qoslint.core.text import format_rank
+from qoslint.diff.matching import ClusterPair, pair_clusters, pair_workloads
+from qoslint.diff.properties import RANK, SCORE, find_changed_container
+from qoslint.diff.records import PropertyChange, PropertyKey, RankMove, WorkloadChange
+from qoslint.eviction.order import rank_at_limits
+from qoslint.k8s.api.pod import ContainerType
+
+
+def list_ranked_groups(cluster: EvaluatedCluster, others: Sequence[EvaluatedCluster]) -> set[str]:
+    """Return a cluster's name and, for an environment, that of the pods without an environment."""
+    shared = (item.cluster.name for item in others if item.cluster.variant == "")
+    return {cluster.cluster.name, *(shared if cluster.cluster.variant else ())}
+
+
+def add_moves(
+    changes: Sequence[WorkloadChange],
+    base: Sequence[EvaluatedCluster],
+    head: Sequence[EvaluatedCluster],
+) -> tuple[WorkloadChange, ...]:
+    """Return the changes with their moves and scores. Pass all loaded clusters, unrestricted."""
+    edited = {change: change for change in changes if change.differences and change.kubelets}
+    for before, after in pair_clusters(base, head) if edited else ():
+        groups = list_ranked_groups(after, head) if after else ()
+        own = {_identify(item.subject): item for item in edited if item.subject.cluster in groups}
+        if before and after and own:
+            name = get_shown_name(after.cluster.name)
+            noun = "environment" if after.cluster.variant else "cluster"
+            place = f" in {noun} {name}" if name and len(head) > 1 else ""
+            for key, node, move in _compare_orders(before, after, own, place):
+                change = edited[own[key]]
+                moves = (*change.moves, move) if move else change.moves
+                scores = (*change.scores, *_iter_score_changes(change, node))
+                edited[own[key]] = replace(change, moves=moves, scores=scores)
+    return tuple(edited.get(change, change) for change in changes)
+
+
+def _identify(evaluated: EvaluatedWorkload) -> Hashable:
+    """Return what the copies of a workload have in common if several environments share it."""
+    return evaluated.workload.object, evaluated.workload.spec_path, evaluated.workload.name
+
+
+def _compare_orders(
+    before: EvaluatedCluster, after: EvaluatedCluster, edited: Collection[Hashable], place: str
+) -> Iterator[tuple[Hashable, str, RankMove | None]]:
+    """Yield each edited workload with each node that runs it in both revisions, and any move."""
+    base, head = include_context(before), include_context(after)
+    former = {now: was for was, now, _ in pair_workloads(ClusterPair(base, head)) if was and now}
+    old_kubelets = {kubelet.node.name: kubelet for kubelet in base.kubelets}
+    for kubelet in head.kubelets:
+        if (node := kubelet.node.name) not in old_kubelets:
+            continue
+        old_order, old = rank_at_limits(base, old_kubelets[node])
+        new_order, new = rank_at_limits(head, kubelet)
+        totals = old_order["evictablePods"], new_order["evictablePods"]
+        kept = [item for item in new if former.get(item) in old]
+        ranks = {}
+        for item in kept:
+            was, now = old[former[item]], new[item]
+            if was["rank"] and now["rank"] and None not in (was["priority"], now["priority"]):
+                ranks[item] = was["rank"], now["rank"]
+        for item in (item for item in kept if _identify(item) in edited):
+            move = None
+            if item in ranks and _is_move(*ranks[item], ranks.values()):
+                move = RankMove(head.cluster.name, place, node, *ranks[item], totals)
+            yield _identify(item), node, move
+
+
+def _is_move(old: int, new: int, others: Collection[tuple[int, int]]) -> bool:
+    if new < old:
+        return any(was < old and new <= now for was, now in others)
+    return new > old and any(old <= was and now < new for was, now in others)
+
+
+def _iter_score_changes(change: WorkloadChange, node: str) -> Iterator[PropertyChange]:
+    for item in change.differences:
+        if (item.key.field, item.key.node) == (SCORE, node) and item.rise:
+            container = find_changed_container(change, item.key.container)
+            if container and container.type is not ContainerType.INIT:
+                yield item
+
+
+def iter_largest_effects(change: WorkloadChange) -> Iterator[PropertyChange]:
+    """Yield the largest move, as in `3 of 3` to `1 of 3`, and the largest change of a score."""
+    if move := max(change.moves, key=lambda item: abs(item.before - item.after), default=None):
+        node = move.node if move.cluster == change.subject.cluster else move.node + move.place
+        ranks = map(format_rank, (move.before, move.after), move.totals)
+        yield PropertyChange(PropertyKey(RANK, node=node), *ranks)
+    if change.scores:
+        yield max(change.scores, key=lambda item: abs(item.rise))

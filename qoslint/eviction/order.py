@@ -1,0 +1,118 @@
+"""The order in which a node evicts its pods.
+
+`iter_ranks` sorts the pods for any usage, and `ranking.py` adds the bounds for `qoslint rank`.
+`rank_at_limits` gives the order that `check` and `diff` report, with every pod at its memory limit.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.lifecycle import is_stateful
+from qoslint.cluster.nodes.kubelet import Kubelet
+from qoslint.core.findings import NodeOrder, RankedWorkload
+from qoslint.eviction.groups import EvictionGroup, classify_candidate
+from qoslint.eviction.observed_pods import observe_population
+from qoslint.eviction.population import NodePod
+from qoslint.eviction.usage import (
+    EvictionCandidate,
+    build_candidate,
+    compute_pressure,
+    compute_usage_range,
+)
+from qoslint.k8s.api.quantity import ZERO
+from qoslint.k8s.eviction.ranking import rank_for_eviction
+from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
+from qoslint.usage.measurements import NO_MEASUREMENTS
+
+
+def iter_ranks(
+    pods: Sequence[EvictionCandidate], signal: Signal, usages: list[int], filling: Collection[int]
+) -> Iterator[tuple[int, Sequence[int]]]:
+    """Yield each position, starting with 1, and the indexes of the pods that tie for it.
+
+    `filling` are the pods to which `usages` give the whole node. They cannot all have it, so
+    subtracting their requests would only sort them by smallest request. In a real node, whichever
+    grows most goes first, so those of one priority tie.
+    """
+    inputs = [pod.with_usage(usage) for pod, usage in zip(pods, usages, strict=True)]
+    for index in filling:
+        inputs[index] = inputs[index]._replace(request=ZERO)
+    position = 1
+    for tied in rank_for_eviction(inputs, signal):
+        yield position, tied
+        position += len(tied)
+
+
+def find_filling_pods(
+    candidates: Sequence[EvictionCandidate], kubelet: Kubelet, signal: Signal
+) -> set[int]:
+    """Return the pods that can exceed their request until the node is full."""
+    if signal_to_resource(signal) in (StarvedResource.INODES, StarvedResource.PIDS):
+        return set()  # Neither can be requested.
+    whole_node = compute_pressure(kubelet, signal).caps.maximum
+    unbounded = (index for index, pod in enumerate(candidates) if pod.usage.hi == whole_node)
+    return {index for index in unbounded if candidates[index].request.value() < whole_node}
+
+
+def get_tie_order(member: NodePod, request_nanos: int) -> tuple[int, ...]:
+    """Return the key that lists tied pods by the risk that they go first, and Jobs last.
+
+    A pod without a request is always over it. Otherwise a large request is the only sign of a
+    pod that can grow by much, until its usage is measured.
+    """
+    return member.is_job, request_nanos > 0, -request_nanos, not is_stateful(member.evaluated)
+
+
+def rank_at_limits(
+    cluster: EvaluatedCluster, kubelet: Kubelet
+) -> tuple[NodeOrder, dict[EvaluatedWorkload, RankedWorkload]]:
+    """Return the order of a node, and its entries by workload. `cluster` includes its context."""
+    members = observe_population(cluster, kubelet, NO_MEASUREMENTS).members
+    pressure, pods = compute_pressure(kubelet, Signal.MEMORY), []
+    for member in members:
+        usage = compute_usage_range(member.pod, Signal.MEMORY, pressure.caps, kubelet.features)
+        pod = build_candidate(member.worst_case_pod, usage, Signal.MEMORY, kubelet.features)
+        pods.append(pod._replace(has_stats=member.has_stats))
+    usages = [pod.usage.hi for pod in pods]
+    filling = find_filling_pods(pods, kubelet, Signal.MEMORY)
+
+    entries: dict[EvaluatedWorkload, RankedWorkload] = {}
+    for position, tied in iter_ranks(pods, Signal.MEMORY, usages, filling):
+        for index in sorted(tied, key=lambda i: get_tie_order(members[i], pods[i].request.nanos)):
+            rank = position if pressure.thresholds and not pods[index].critical else None
+            entry = _describe_pod(members[index], pods[index], kubelet, rank)
+            entries.setdefault(members[index].evaluated, entry)
+    if pressure.thresholds:
+        workloads = sorted(entries.values(), key=lambda entry: entry["rank"] is None)
+    else:
+        workloads = sorted(entries.values(), key=lambda entry: -(entry["oomScoreAdj"] or 0))
+    order = NodeOrder(
+        cluster=cluster.cluster.name,
+        node=kubelet.node.name,
+        hasThreshold=bool(pressure.thresholds),
+        evictablePods=sum(not pod.critical for pod in pods) if pressure.thresholds else 0,
+        totalWorkloads=len(workloads),
+        workloads=workloads,
+    )
+    return order, entries
+
+
+def _describe_pod(
+    member: NodePod, pod: EvictionCandidate, kubelet: Kubelet, rank: int | None
+) -> RankedWorkload:
+    evaluated, group = member.evaluated, classify_candidate(pod, Signal.MEMORY)
+    return RankedWorkload(
+        namespace=evaluated.namespace,
+        kind=evaluated.workload.object.kind,
+        name=evaluated.workload.name,
+        rank=rank,
+        qosClass=str(member.evaluation.qos),
+        priority=member.pod.priority,
+        oomScoreAdj=member.evaluation.find_highest_score(kubelet),
+        stateful=is_stateful(evaluated),
+        job=member.is_job,
+        withinRequest=group is EvictionGroup.WITHIN_REQUEST and not evaluated.has_unknown_amounts,
+    )

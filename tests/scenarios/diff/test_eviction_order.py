@@ -1,0 +1,535 @@
+"""The eviction order in `check`, `diff`, JSON and SARIF, for a full run and for a change."""
+
+import datetime
+import json
+import re
+import tempfile
+from pathlib import Path
+
+import pytest
+from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
+
+from qoslint.core.schema import validate_json
+from tests.builders import format_container, format_memory, format_pod, format_workload
+from tests.conftest import Repository
+from tests.scenarios.conftest import GitHistory
+from tests.scenarios.diff.builders import check
+
+CONFIG = ".qoslint.yaml"
+NODE = "{name: general, capacity: {cpu: '64', memory: 8Gi}}"
+CLASS = "apiVersion: scheduling.k8s.io/v1\nkind: PriorityClass\nmetadata: {name: %s}\nvalue: %s\n"
+CRITICAL = {"priorityClassName": "system-cluster-critical"}
+
+
+def workload(name, request, limit, *others, kind="Deployment", **spec):
+    container = format_container(format_memory(request, limit), "main")
+    return format_workload(name, container, *others, kind=kind, namespace="shop", **spec)
+
+
+def ledger(request="2Gi", limit="2304Mi", *others, **spec):
+    """Return a StatefulSet whose request and limit each have a line."""
+    text = workload("ledger", request, limit, *others, kind="StatefulSet", **spec)
+    return {"ledger.yaml": text.replace("}, limits", "},\n            limits", 1)}
+
+
+def stateless(name, request, limit, **spec):
+    return {f"{name}.yaml": workload(name, request, limit, **spec)}
+
+
+def sidecar(request, limit):
+    return format_container(format_memory(request, limit), "exporter")
+
+
+def under(directory, files):
+    return {f"{directory}/{name}": text for name, text in files.items()}
+
+
+def declare_clusters(*names):
+    entries = ", ".join(f"{{name: {name}, paths: [{name}, shared]}}" for name in names)
+    return {CONFIG: f"nodes: [{NODE}]\nclusters: [{entries}]\n"}
+
+
+PODS = stateless("mailer", "256Mi", "1Gi") | stateless("web", "512Mi", "1Gi") | ledger()
+"""The order is mailer, web, ledger, and the scores are 969, 938 and 750."""
+SHOP = {CONFIG: f"nodes: [{NODE}]\n"} | PODS
+HIGH = {"classes.yaml": CLASS % ("high", 1000)}
+K3S = {CONFIG: "nodes: [k3s/4cpu-8gi]\n"}
+MOVE = "On node general, StatefulSet shop/ledger moves from rank 3 to 1 of 3"
+
+
+def run_words(history, *arguments):
+    result = history.run(*arguments)
+    assert result.exit_code in (0, 1), result.output or result.exception
+    return " ".join(result.stdout.split())
+
+
+def summarize(history, files, *arguments):
+    return run_words(history.commit(files), "check", *arguments)
+
+
+def list_findings(history, base, head, *deleted):
+    """Return the warnings and errors of a change."""
+    history.commit(base).commit(head, *deleted)
+    findings = check(history, "--since", "HEAD~1")[1]["findings"]
+    return [item for item in findings if item["severity"] != "note"]
+
+
+def list_effects(history, base, head, *deleted):
+    history.commit(base).commit(head, *deleted)
+    return re.findall(r"(?m)^ +(.*(?:eviction rank|oom_score_adj).*)", history.diff("HEAD~1"))
+
+
+class TestSummary:
+    def test_names_the_first_and_the_first_stateful_workload(self, history):
+        container = format_container(format_memory("64Mi"))
+        job = {"job.yaml": format_pod("import", container, restartPolicy="Never")}
+        assert (
+            "if every pod uses its limit: NODE EVICTED FIRST FIRST STATEFUL ITS RANK "
+            "general shop/mailer shop/ledger 4 of 4 4 pods"
+        ) in summarize(history, SHOP | job)
+
+    @pytest.mark.parametrize("arguments", [["--quiet"], ["--since", "HEAD"], ["-qo", "markdown"]])
+    def test_is_left_out(self, history, arguments):
+        assert "EVICTED FIRST" not in summarize(history, SHOP, *arguments)
+
+    def test_needs_a_declared_node(self, history):
+        assert "EVICTED FIRST" not in summarize(history, PODS)
+        assert check(history)[1]["evictionOrder"] == []
+        assert "properties" not in json.loads(history.run("check", "-o", "sarif").stdout)["runs"][0]
+        assert "EVICTED FIRST" in run_words(history, "check", "--node", "eks/m6i.large")
+
+    def test_covers_the_whole_node_whatever_is_selected(self, history):
+        overlay = {"mailer/kustomization.yaml": "resources: [mailer.yaml]"}
+        files = {CONFIG: SHOP[CONFIG]} | ledger() | overlay
+        files |= under("mailer", stateless("mailer", "256Mi", "1Gi"))
+        text = summarize(history, files, "ledger.yaml", "--select", "QOS701")
+        assert "general shop/mailer shop/ledger 2 of 2" in text
+
+    def test_counts_a_tie(self, history):
+        files = SHOP | stateless("web", "1Gi", None) | ledger(limit=None)
+        files |= stateless("queue", "64Mi", None, kind="StatefulSet")
+        assert "3 workloads tie shop/ledger and 1 more 1 of 4" in summarize(history, files)
+
+    def test_says_that_a_named_pod_is_within_its_request(self, history):
+        text = summarize(history, SHOP | ledger(limit="2Gi"))
+        assert "3 of 3 shop/ledger cannot exceed its memory request." in text
+        assert "mailer cannot" not in text
+
+    def test_omits_a_total_that_critical_pods_put_below_the_rank(self, history):
+        files = SHOP | stateless("dns", "64Mi", "1Gi", **CRITICAL)
+        assert "shop/ledger 3 of 3 " in summarize(history, files)
+        assert "shop/ledger 4 shop/ledger cannot" in summarize(history, ledger(limit="2Gi"))
+
+    def test_says_that_a_priority_is_unknown(self, history):
+        text = summarize(history, SHOP | ledger(priorityClassName="elsewhere"))
+        assert "The priority of shop/ledger is unknown, so the rank assumes 0." in text
+
+    def test_names_the_highest_score_without_a_threshold(self, history):
+        text = summarize(history, PODS | K3S)
+        assert re.search(r"only the OOM killer acts\. .* is 96\d, for shop/mailer\.", text)
+        assert "of 3" not in text
+
+    def test_joins_equal_nodes_and_omits_empty_ones(self, history):
+        tainted = NODE.replace("general", "gpu, taints: [{key: a, effect: NoSchedule}]")
+        nodes = f"nodes: [{NODE}, {NODE.replace('general', 'spot')}, {tainted}]"
+        text = summarize(history, SHOP | {CONFIG: nodes})
+        assert "ITS RANK general and spot shop/mailer shop/ledger 3 of 3 3 pods" in text
+
+    def test_shows_three_rows_with_production_first(self, history):
+        names = "dev", "qa", "staging", "prod"
+        files = declare_clusters(*names) | under("shared", ledger())
+        for name in names:
+            files |= under(name, stateless(f"{name}-web", "64Mi", "1Gi"))
+        text = summarize(history, files)
+        assert re.findall(r"(\w+) general shop/\1-web", text) == ["prod", "dev", "qa"]
+        assert "To see the other nodes, run `qoslint rank`." in text
+
+    @pytest.mark.parametrize(
+        "other",
+        [
+            {"broken.yaml": workload("broken", "1Gi", None) + "- ["},
+            {"app/kustomization.yaml": "resources: [missing.yaml]"},
+            stateless("unknown", "${SIZE}", None),
+        ],
+        ids=["file", "build", "pod"],
+    )
+    def test_says_what_it_leaves_out_even_outside_the_path(self, history, other):
+        assert "leaves out" not in summarize(history, SHOP, "web.yaml")
+        assert "This order leaves out" in summarize(history, other, "web.yaml")
+
+    def test_is_not_folded_in_the_job_summary(self, history):
+        history.commit(SHOP | ledger(limit="2Gi"))
+        shown = history.run("check", "-o", "markdown").stdout.partition("<summary>Details")[0]
+        assert "| general | shop/mailer | shop/ledger | 3 of 3 |\n| | shop/ledger cannot" in shown
+
+    @pytest.mark.parametrize("name", ["text", "markdown", "json", "sarif"])
+    def test_escapes_names(self, history, name):
+        node = NODE.replace("general", '"a|<b>\\u202e"')
+        output = summarize(history, SHOP | {CONFIG: f"nodes: [{node}]"}, "-o", name)
+        assert "mailer" in output
+        assert "\u202e" not in (str(json.loads(output)) if "{" in output[:1] else output)
+        assert name != "markdown" or "a|<b>" not in output.partition("<pre>")[0]
+
+
+def read_orders(history, *arguments):
+    """Return the orders of the JSON report, after comparing them with those of SARIF."""
+    report = check(history, *arguments)[1]
+    sarif = json.loads(history.run("check", *arguments, "-o", "sarif").stdout)
+    assert [*validate_json(report, "report"), *validate_json(sarif, "sarif-profile")] == []
+    in_sarif = sarif["runs"][0].get("properties", {}).get("evictionOrder", [])
+    assert in_sarif == report["evictionOrder"]
+    return in_sarif
+
+
+def list_rows(order, *keys):
+    return [tuple(item[key] for key in keys) for item in order["workloads"]]
+
+
+class TestDocuments:
+    def test_list_rank_class_priority_and_highest_running_score(self, history):
+        init = f"[{format_container(format_memory('8Mi', '8Mi'), 'setup')}]"
+        files = SHOP | ledger("2Gi", "2Gi", sidecar("1Gi", "1100Mi"), initContainers=init)
+        [order] = read_orders(history.commit(files | stateless("dns", "64Mi", None, **CRITICAL)))
+        assert (order["node"], order["evictablePods"], order["totalWorkloads"]) == ("general", 3, 4)
+        assert list_rows(order, "name", "rank", "qosClass", "priority", "oomScoreAdj") == [
+            ("mailer", 1, "Burstable", 0, 969),
+            ("web", 2, "Burstable", 0, 938),
+            ("ledger", 3, "Burstable", 0, 875),
+            ("dns", None, "Burstable", 2000000000, 993),
+        ]
+
+    def test_list_by_score_without_a_threshold(self, history):
+        [order] = read_orders(history.commit(PODS | K3S | ledger(limit=None)))
+        assert list_rows(order, "name", "rank") == [
+            ("mailer", None),
+            ("web", None),
+            ("ledger", None),
+        ]
+
+    def test_list_only_the_first_hundred(self, history):
+        pods = (workload(f"w{number}", "64Mi", f"{100 + number}Mi") for number in range(102))
+        [order] = read_orders(history.commit({CONFIG: SHOP[CONFIG], "a.yaml": "---\n".join(pods)}))
+        assert order["totalWorkloads"] == 102
+        assert list_rows(order, "name", "rank")[::99] == [("w101", 1), ("w2", 100)]
+
+    def test_of_a_change_list_the_affected_clusters(self, history):
+        files = declare_clusters("dev", "prod") | under("dev", PODS) | under("prod", PODS)
+        history.commit(files | under("shared", stateless("agent", "64Mi", "64Mi")))
+        history.commit({"prod/web.yaml": PODS["web.yaml"].replace("image: x", "image: web")})
+        orders = read_orders(history, "--since", "HEAD~1")
+        assert [(item["cluster"], item["totalWorkloads"]) for item in orders] == [("prod", 4)]
+
+
+class TestMoves:
+    def test_diff_and_comment_show_the_move_and_the_largest_score_change(self, history):
+        base = SHOP | ledger("2Gi", "2304Mi", sidecar("64Mi", "64Mi"))
+        head = ledger("1Gi", "2304Mi", sidecar("32Mi", "32Mi"))
+        assert list_effects(history, base, head) == [
+            "eviction rank on general: 3 of 3 → 1 of 3",
+            "container 'main' oom_score_adj on general: 750 → 875",
+        ]
+        row = run_words(history, "check", "--since", "HEAD~1", "-o", "markdown").split(" | ")
+        before, after = (cell for cell in row if "eviction rank" in cell)
+        assert re.search("general: 3 of 3.*on general 750", before)
+        assert re.search("general: 1 of 3.*on general 875", after)
+
+    def test_move_back(self, history):
+        head = stateless("mailer", "256Mi", "300Mi")
+        assert list_effects(history, SHOP, head) == ["eviction rank on general: 1 of 3 → 3 of 3"]
+
+    def test_joining_a_tie_is_a_move(self, history):
+        effects = list_effects(history, SHOP, ledger(limit="2560Mi"))
+        assert effects == ["eviction rank on general: 3 of 3 → 2 of 3"]
+
+    def test_deleting_or_adding_a_pod_moves_nobody(self, history):
+        assert list_effects(history, SHOP, ledger(limit="2400Mi"), "mailer.yaml") == []
+        added = {"other.yaml": workload("other", "64Mi", None, kind="DaemonSet")}
+        assert list_effects(history, {}, ledger(limit="2300Mi") | added) == []
+
+    def test_shows_the_node_with_the_largest_move_and_only_nodes_that_run_the_pod(self, history):
+        small = "{name: small, capacity: {cpu: '4', memory: 4Gi}, pods: [{name: %s}, {name: web}]}"
+        nodes = {CONFIG: f"nodes: [{small % 'ledger'}, {NODE}]"}
+        assert list_effects(history, SHOP | nodes, ledger(limit="3Gi")) == [
+            "eviction rank on general: 3 of 3 → 1 of 3"
+        ]
+        nodes = {CONFIG: f"nodes: [{small % 'mailer'}, {NODE}]"}
+        assert list_effects(history, SHOP | nodes, ledger("1Gi", "1100Mi")) == [
+            "container 'main' oom_score_adj on general: 750 → 875"
+        ]
+
+    def test_node_without_a_threshold_has_only_scores(self, history):
+        [effect] = list_effects(history, PODS | K3S, ledger("1Gi", "4Gi"))
+        assert "oom_score_adj on k3s/4cpu-8gi" in effect
+
+    def test_renamed_node_causes_no_move(self, history):
+        head = {CONFIG: SHOP[CONFIG].replace("general", "other")} | ledger(limit="4Gi")
+        assert list_effects(history, SHOP, head) == []
+
+    def test_renamed_workload_or_cluster_causes_no_move(self, history):
+        base = {CONFIG: f"nodes: [{NODE}]\nclusters: [{{name: old, paths: [.]}}]"} | PODS
+        head = {CONFIG: base[CONFIG].replace("old", "new")} | ledger(limit="2400Mi")
+        head["web.yaml"] = workload("storefront", "512Mi", "1Gi")
+        assert list_effects(history, base, head) == []
+
+    def test_build_that_fails_in_one_revision_causes_no_move(self, history):
+        base = {CONFIG: SHOP[CONFIG], "app/kustomization.yaml": "resources: [web.yaml]"}
+        base |= under("app", stateless("web", "512Mi", "1Gi")) | ledger()
+        head = {"app/kustomization.yaml": "resources: [missing.yaml]"} | ledger(limit="2400Mi")
+        assert list_effects(history, base, head) == []
+
+    def test_unknown_priority_causes_no_move(self, history):
+        base = (
+            SHOP | {"c.yaml": CLASS % ("high", 9)} | ledger("2Gi", "4Gi", priorityClassName="high")
+        )
+        assert list_effects(history, base, ledger("2Gi", "4Gi", priorityClassName="other")) == []
+
+    def test_pod_without_an_environment_moves_in_the_environments(self, history):
+        base = {CONFIG: SHOP[CONFIG]} | under("platform", ledger())
+        for name in ("dev", "prod"):
+            base |= under(f"envs/{name}", stateless("web", "512Mi", "1Gi"))
+        [finding] = list_findings(history, base, under("platform", ledger(limit="4Gi")))
+        assert "general in environment prod, StatefulSet shop/ledger moves" in finding["message"]
+        assert "eviction rank on general in environment " in history.diff("HEAD~1")
+
+
+class TestSentence:
+    def test_follows_a_lower_priority(self, history):
+        base = SHOP | HIGH | ledger(limit="4Gi", priorityClassName="high")
+        [finding] = list_findings(history, base, ledger(limit="4Gi"))
+        assert finding["message"].endswith(f" {MOVE}.")
+
+    def test_goes_to_the_finding_that_hides_the_rule(self, history):
+        base = SHOP | HIGH | ledger(limit="4Gi", priorityClassName="high")
+        base |= stateless("web", "512Mi", "2Gi", priorityClassName="high")
+        base |= stateless("mailer", "256Mi", "1Gi")
+        [finding] = list_findings(history, base, {"classes.yaml": CLASS % ("high", -1)})
+        assert finding["rule"] == "QOS003"
+        assert re.findall(r"\S+ moves from rank", finding["message"]) == [
+            "shop/ledger moves from rank"
+        ]
+
+    def test_of_a_list_is_about_the_stateful_workload(self, history):
+        high = {"priorityClassName": "high"}
+        base = SHOP | HIGH | ledger(limit="3Gi", **high) | stateless("web", "1Mi", "4Gi", **high)
+        base |= stateless("api", "64Mi", "1Gi") | stateless("cron", "64Mi", "2Gi")
+        history.commit(base).commit(ledger(limit="3Gi") | stateless("web", "1Mi", "4Gi"))
+        text = run_words(history, "check", "--since", "HEAD~1")
+        assert text.count("warning QOS002") == 1
+        assert re.findall(r"\S+ moves from .*?\.", text) == [
+            "shop/ledger moves from rank 5 to 3 of 5."
+        ]
+
+    def test_of_a_shared_finding_names_production(self, history):
+        base = declare_clusters("dev", "prod") | under("shared", PODS)
+        base |= under("dev", stateless("a", "1Mi", "1Gi")) | under(
+            "prod", stateless("b", "1Gi", "1Gi")
+        )
+        [finding] = list_findings(history, base, under("shared", ledger(limit="4Gi")))
+        assert finding["clusters"] == ["dev", "prod"]
+        assert finding["message"].endswith(
+            "On node general in cluster prod, StatefulSet shop/ledger moves from rank 3 to 1 of 4."
+        )
+
+    def test_omits_a_total_below_the_former_rank(self, history):
+        base = SHOP | ledger(limit="2Gi") | stateless("dns", "64Mi", "1Gi", **CRITICAL)
+        [finding] = list_findings(history, base, ledger(limit="4Gi"))
+        assert finding["message"].endswith("moves from rank 4 to 1.")
+
+
+def write_snapshot(*usage):
+    lines = "".join(
+        f"  shop/StatefulSet/ledger/{name}: {{memory: {peak}, resident: {peak}, days: 14, "
+        "oomKills: 0}\n"
+        for name, peak in usage
+    )
+    head = f"snapshotVersion: 1\ndate: '{datetime.date.today()}'\nkubernetes: '1.34'\nwindow: 14d\n"
+    return {"qoslint-snapshot.yaml": f"{head}usage:\n{lines}"}
+
+
+def read_line(history, finding):
+    return (
+        (history.root / finding["at"]["file"]).read_text().splitlines()[finding["at"]["line"] - 1]
+    )
+
+
+class TestStatefulPod:
+    def test_larger_excess_is_reported_at_the_limit(self, history):
+        [finding] = list_findings(history, SHOP, ledger(limit="4Gi"))
+        assert (finding["rule"], finding["severity"]) == ("QOS002", "warning")
+        assert "limits: {memory: 4Gi}" in read_line(history, finding)
+        assert finding["message"].endswith(f" {MOVE}.")
+        assert finding["help"].startswith("Raise the memory request of container 'main' to its")
+        assert list_findings(history, SHOP, ledger("4Gi", "4Gi")) == []
+
+    @pytest.mark.parametrize(
+        ("before", "after", "steps"),
+        [
+            (("2Gi", "2304Mi"), ("1Gi", "2Gi"), ""),
+            (
+                ("2Gi", "2304Mi"),
+                ("256Mi", "384Mi"),
+                " and set the memory limit of * back to 2304Mi",
+            ),
+            (("2Gi", "2304Mi"), ("128Mi", "1Gi"), " and set the memory limit of * back to 2304Mi"),
+            (("2Gi", "2304Mi"), ("1Gi", "4Gi"), " and set the memory limit of * back to 2304Mi"),
+            (("2Gi", None), ("256Mi", "1Gi"), " and remove the memory limit of *"),
+        ],
+    )
+    def test_higher_score_is_undone_by_its_help(self, history, before, after, steps):
+        [finding] = list_findings(history, SHOP | ledger(*before), ledger(*after))
+        assert (
+            "oom_score_adj of 'main' in StatefulSet shop/ledger rises from 750"
+            in finding["message"]
+        )
+        assert "requests" in read_line(history, finding)
+        advice = f"Set the memory request of * back to 2Gi{steps}. Measured usage can justify"
+        assert finding["help"].startswith(advice.replace("*", "container 'main'"))
+        limit = before[1] if steps else after[1]
+        assert list_findings(history, ledger(*before), ledger("2Gi", limit)) == []
+
+    @pytest.mark.parametrize(("request_", "count"), [("1640Mi", 1), ("1648Mi", 0)])
+    def test_score_must_rise_by_fifty(self, history, request_, count):
+        assert len(list_findings(history, SHOP, ledger(request_, "1700Mi"))) == count
+
+    @pytest.mark.parametrize(
+        "head",
+        [
+            ledger("2049Mi", "4Gi"),
+            ledger(limit="2400Mi"),
+            ledger("512Mi", "512Mi"),
+            stateless("web", "64Mi", "4Gi"),
+            stateless("web", "512Mi", "600Mi"),
+        ],
+        ids=["request rises", "no move", "within request", "stateless", "neighbor"],
+    )
+    def test_harmless_edit(self, history, head):
+        assert list_findings(history, SHOP, head) == []
+
+    def test_needs_a_declared_node(self, history):
+        assert list_findings(history, PODS, ledger("256Mi", "4Gi")) == []
+
+    def test_needs_an_edit_of_the_workload(self, history):
+        limits = (
+            "apiVersion: v1\nkind: LimitRange\nmetadata: {name: a, namespace: shop}\n"
+            "spec: {limits: [{type: Container, default: {memory: %s}}]}\n"
+        )
+        history.commit(SHOP | ledger(limit=None) | {"limits.yaml": limits % "2304Mi"})
+        history.commit({"limits.yaml": limits % "4Gi"})
+        assert "eviction rank on general: 3 of 3 → 1 of 3" in history.diff("HEAD~1")
+        assert check(history, "--since", "HEAD~1", "--select", "QOS002")[1]["findings"] == []
+
+    @pytest.mark.parametrize(
+        ("usage", "count"),
+        [(("main", "600Mi"), 0), (("main", "1100Mi"), 1), (("exporter", "10Mi"), 1)],
+    )
+    def test_usage_must_show_that_the_edited_request_is_enough(self, history, usage, count):
+        other = sidecar("64Mi", "64Mi")
+        base = SHOP | ledger("2Gi", "2304Mi", other) | write_snapshot(usage)
+        findings = list_findings(history, base, ledger("1Gi", "2304Mi", other))
+        assert [item["rule"] for item in findings].count("QOS002") == count
+
+    def test_downsizing_brings_no_warning(self, history):
+        history.commit(SHOP | write_snapshot(("main", "600Mi")))
+        history.run("check", "--fix", "--unsafe-fixes", "--downsize")
+        assert "oom_score_adj on general: 750 → 9" in history.diff()
+        assert check(history, "--since", "HEAD", "--fail-on", "warning")[0] == 0
+
+
+SIZES = [("64Mi", "128Mi"), ("128Mi", "192Mi"), ("128Mi", "128Mi"), ("64Mi", None), (None, None)]
+SPECS = st.tuples(
+    st.sampled_from(SIZES),
+    st.sampled_from(["Deployment", "StatefulSet", "DaemonSet"]),
+    st.sampled_from(["low", "low", "high", "system-node-critical"]),
+    st.integers(1, 3),
+)
+PLACES = st.sampled_from(["platform", "envs/dev", "envs/prod"])
+
+
+def write_pod(number, place, spec):
+    size, kind, name, replicas = spec
+    text = workload(f"w{number}", *size, kind=kind, replicas=replicas, priorityClassName=name)
+    return {f"{place}/w{number}.yaml": text}
+
+
+def read_ranks(history):
+    """Return, by environment, each evictable workload's first rank in `rank`, and the total."""
+    ranks = {}
+    for ranking in json.loads(history.run("rank", "-o", "json").stdout)["rankings"]:
+        rows = [row for row in ranking["rows"] if row["evictable"]]
+        first = {}
+        for row in rows:
+            name = row["pod"].partition(" ")[0].rpartition("/")[2]
+            first.setdefault(name, (row["position"], row["oomScoreAdj"]))
+        ranks[ranking["cluster"]] = list(first.items()), len(rows)
+    return ranks
+
+
+def find_moves(name, before, after):
+    """Apply the definition of a move to the tables of `rank`, and return the texts of `diff`."""
+    (old, old_total), (new, new_total) = before, after
+    old, new = ({key: rank for key, (rank, _) in rows} for rows in (old, new))
+    if name not in old or name not in new:
+        return
+    for other in old.keys() & new.keys():
+        followed, follows = old[other] < old[name], new[other] < new[name]
+        is_ahead = new[name] < old[name] and followed and not follows
+        is_back = new[name] > old[name] and follows and not followed
+        if is_ahead or is_back:
+            ranks = (old[name], old_total), (new[name], new_total)
+            yield tuple(
+                f"{rank} of {total}" if rank <= total else str(rank) for rank, total in ranks
+            )
+
+
+@pytest.mark.slow
+@settings(max_examples=20, derandomize=True, suppress_health_check=list(HealthCheck))
+@given(st.lists(st.tuples(PLACES, SPECS), min_size=3, max_size=8), SPECS, st.sampled_from([1, 3]))
+def test_check_has_the_ranks_of_rank(monkeypatch, pods, edit, node_count):
+    with tempfile.TemporaryDirectory() as directory, monkeypatch.context() as patch:
+        root = Path(directory, "repository")
+        root.mkdir()
+        patch.chdir(root)
+        history = GitHistory(Repository(root))
+        history.git("init", "--quiet")
+        files = {
+            CONFIG: f"nodes: [{NODE.replace('name:', f'count: {node_count}, name:')}]",
+            "platform/classes.yaml": f"{CLASS % ('low', 1)}---\n{CLASS % ('high', 9)}",
+        }
+        for number, (place, spec) in enumerate(pods):
+            files |= write_pod(number, place, spec)
+        for place in {place for place, _ in pods} - {"platform"}:
+            names = [name.rpartition("/")[2] for name in files if name.startswith(place)]
+            files[f"{place}/kustomization.yaml"] = f"resources: [{', '.join(names)}]"
+        before = read_ranks(history.commit(files))
+        place, (_, kind, *_) = pods[0]
+        changed = write_pod(0, place, (edit[0], kind, *edit[2:]))
+        after = read_ranks(history.commit(changed))
+
+        own = place.removeprefix("envs/").replace("platform", "default")
+        affected = set(after) if own == "default" else {own}
+        is_changed = not changed.items() <= files.items()
+        selections = {
+            (): set(after),
+            (place,): {own},
+            ("--since", "HEAD~1"): affected if is_changed else set(),
+        }
+        for number, (arguments, clusters) in enumerate(selections.items()):
+            for _ in ("cold", "warm"):
+                cache = f"--cache-dir={directory}/cache-{number}"
+                ranks = {}
+                for order in check(history, *arguments, cache)[1]["evictionOrder"]:
+                    rows = list_rows(order, "name", "rank", "oomScoreAdj")
+                    ranked = [(name, (rank, score)) for name, rank, score in rows if rank]
+                    ranks[order["cluster"]] = ranked, order["evictablePods"]
+                assert ranks == {name: after[name] for name in clusters}
+
+        expected = {
+            move for name in affected for move in find_moves("w0", before[name], after[name])
+        }
+        shown = set()
+        for item in history.changes("HEAD~1")["workloads"]:
+            moves = (effect for effect in item["effects"] if effect["field"] == "evictionRank")
+            shown.update((move["before"], move["after"]) for move in moves)
+        assert shown <= expected
+        assert bool(shown) == bool(expected)

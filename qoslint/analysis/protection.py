@@ -37,10 +37,10 @@ from qoslint.config.loader import DEFAULT_HEADROOM
 from qoslint.core.measurements import UsageResource
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_with_and
+from qoslint.eviction.candidates import build_candidate_set
 from qoslint.eviction.exposure import MemoryBounds, list_exposing_bounds
 from qoslint.eviction.generic_node import build_generic_kubelet
 from qoslint.eviction.groups import EvictionGroup, classify_candidate, is_group_uncertain
-from qoslint.eviction.node_ranking import build_candidate_set
 from qoslint.eviction.population import (
     NodePod,
     PopulationKind,

@@ -20,33 +20,33 @@ from qoslint.diff.records import PropertyChange, PropertyKey, RankMove, Workload
 from qoslint.eviction.order import rank_at_limits
 from qoslint.k8s.api.pod import ContainerType
 
+_Clusters = Sequence[EvaluatedCluster]
+_Changes = tuple[WorkloadChange, ...]
+_ChangeIndex = dict[Hashable, WorkloadChange]
 
-def list_ranked_groups(cluster: EvaluatedCluster, others: Sequence[EvaluatedCluster]) -> set[str]:
+
+def list_ranked_groups(cluster: EvaluatedCluster, others: _Clusters) -> set[str]:
     """Return a cluster's name and, for an environment, that of the pods without an environment."""
     shared = (item.cluster.name for item in others if item.cluster.variant == "")
     return {cluster.cluster.name, *(shared if cluster.cluster.variant else ())}
 
 
-def add_moves(
-    changes: Sequence[WorkloadChange],
-    base: Sequence[EvaluatedCluster],
-    head: Sequence[EvaluatedCluster],
-) -> tuple[WorkloadChange, ...]:
+def add_moves(changes: _Changes, base: _Clusters, head: _Clusters) -> _Changes:
     """Return the changes with their moves and scores. Pass all loaded clusters, unrestricted."""
-    edited = {change: change for change in changes if change.differences and change.kubelets}
-    for before, after in pair_clusters(base, head) if edited else ():
+    updated = {change: change for change in changes if change.differences and change.kubelets}
+    for before, after in pair_clusters(base, head):
         groups = list_ranked_groups(after, head) if after else ()
-        own = {_identify(item.subject): item for item in edited if item.subject.cluster in groups}
+        own = {_identify(item.subject): item for item in updated if item.subject.cluster in groups}
         if before and after and own:
             name = get_shown_name(after.cluster.name)
             noun = "environment" if after.cluster.variant else "cluster"
             place = f" in {noun} {name}" if name and len(head) > 1 else ""
-            for key, node, move in _compare_orders(before, after, own, place):
-                change = edited[own[key]]
+            for original, node, move in _compare_orders(before, after, own, place):
+                change = updated[original]
                 moves = (*change.moves, move) if move else change.moves
                 scores = (*change.scores, *_iter_score_changes(change, node))
-                edited[own[key]] = replace(change, moves=moves, scores=scores)
-    return tuple(edited.get(change, change) for change in changes)
+                updated[original] = replace(change, moves=moves, scores=scores)
+    return tuple(updated.get(change, change) for change in changes)
 
 
 def _identify(evaluated: EvaluatedWorkload) -> Hashable:
@@ -55,9 +55,9 @@ def _identify(evaluated: EvaluatedWorkload) -> Hashable:
 
 
 def _compare_orders(
-    before: EvaluatedCluster, after: EvaluatedCluster, edited: Collection[Hashable], place: str
-) -> Iterator[tuple[Hashable, str, RankMove | None]]:
-    """Yield each edited workload with each node that runs it in both revisions, and any move."""
+    before: EvaluatedCluster, after: EvaluatedCluster, changes: _ChangeIndex, place: str
+) -> Iterator[tuple[WorkloadChange, str, RankMove | None]]:
+    """Yield each change with each node that runs its pod in both revisions, and any move."""
     base, head = include_context(before), include_context(after)
     former = {now: was for was, now, _ in pair_workloads(ClusterPair(base, head)) if was and now}
     old_kubelets = {kubelet.node.name: kubelet for kubelet in base.kubelets}
@@ -66,24 +66,24 @@ def _compare_orders(
             continue
         old_order, old = rank_at_limits(base, old_kubelets[node])
         new_order, new = rank_at_limits(head, kubelet)
-        totals = old_order["evictablePods"], new_order["evictablePods"]
+        totals = old_order["evictablePods"] or 0, new_order["evictablePods"] or 0
         kept = [item for item in new if former.get(item) in old]
         ranks = {}
         for item in kept:
             was, now = old[former[item]], new[item]
             if was["rank"] and now["rank"] and None not in (was["priority"], now["priority"]):
                 ranks[item] = was["rank"], now["rank"]
-        for item in (item for item in kept if _identify(item) in edited):
-            move = None
-            if item in ranks and _is_move(*ranks[item], ranks.values()):
-                move = RankMove(head.cluster.name, place, node, *ranks[item], totals)
-            yield _identify(item), node, move
+        for item in kept:
+            if change := changes.get(_identify(item)):
+                moved = item in ranks and _is_move(*ranks[item], ranks.values())
+                move = RankMove(item.cluster, place, node, *ranks[item], *totals) if moved else None
+                yield change, node, move
 
 
 def _is_move(old: int, new: int, others: Collection[tuple[int, int]]) -> bool:
     if new < old:
-        return any(was < old and new <= now for was, now in others)
-    return new > old and any(old <= was and now < new for was, now in others)
+        return any(its_old < old and new <= its_new for its_old, its_new in others)
+    return new > old and any(old <= its_old and its_new < new for its_old, its_new in others)
 
 
 def _iter_score_changes(change: WorkloadChange, node: str) -> Iterator[PropertyChange]:
@@ -98,7 +98,7 @@ def iter_largest_effects(change: WorkloadChange) -> Iterator[PropertyChange]:
     """Yield the largest move, as in `3 of 3` to `1 of 3`, and the largest change of a score."""
     if move := max(change.moves, key=lambda item: abs(item.before - item.after), default=None):
         node = move.node if move.cluster == change.subject.cluster else move.node + move.place
-        ranks = map(format_rank, (move.before, move.after), move.totals)
+        ranks = format_rank(move.before, move.old_total), format_rank(move.after, move.new_total)
         yield PropertyChange(PropertyKey(RANK, node=node), *ranks)
     if change.scores:
         yield max(change.scores, key=lambda item: abs(item.rise))

@@ -103,7 +103,8 @@ def _describe_sides(change: WorkloadChange) -> tuple[tuple[str, ...], tuple[str,
         new = {item.key: item.after for item in scores}
     for key, before, after in iter_largest_effects(change):
         old[key], new[key] = before, after
-        keys = list(dict.fromkeys([key, *keys] if key.field == RANK else [*keys, key]))
+        if key not in keys:
+            keys.insert(0 if key.field == RANK else len(keys), key)
     is_paired = change.before is not None and change.after is not None
     sides = []
     for evaluated, values in ((change.before, old), (change.after, new)):

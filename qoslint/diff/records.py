@@ -152,7 +152,7 @@ class ExposureChange(StrEnum):
 
 
 class RankMove(NamedTuple):
-    """A workload's move in the eviction order of a node."""
+    """A workload's move in the eviction order of a node. The totals count the evictable pods."""
 
     cluster: str
     place: str
@@ -160,8 +160,8 @@ class RankMove(NamedTuple):
     node: str
     before: int
     after: int
-    totals: tuple[int, int]
-    """The number of pods that can be evicted, at the base and at the head."""
+    old_total: int
+    new_total: int
 
 
 class VersionChange(NamedTuple):

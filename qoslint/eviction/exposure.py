@@ -66,11 +66,5 @@ def list_exposing_bounds(pod: Pod, features: Features) -> list[MemoryBounds]:
     pod_level = [item for item in bounds if item.container is None and item.limit.nanos]
     containers = [item for item in bounds if item.container is not None]
     exposing = [item for item in pod_level or containers if item.can_exceed_request]
-
-    def get_order(item: MemoryBounds) -> tuple[int, int]:
-        # Without a limit the excess is unlimited, so those go first, the largest request first.
-        if item.limit.nanos:
-            return 1, item.request.nanos - item.limit.nanos
-        return 0, -item.request.nanos
-
-    return sorted(exposing, key=get_order)
+    # Of those without a limit, the largest request goes first.
+    return sorted(exposing, key=lambda i: (-i.excess, 0 if i.limit.nanos else -i.request.nanos))

@@ -1,14 +1,4 @@
-"""Eviction rankings for the node profiles of a cluster.
-
-A ranking needs each pod's range of usage, and the baseline at which it stays while another grows.
-For a pod with a request of 1Gi and a limit of 4Gi:
-
-    known about it                       range            baseline
-    nothing                              1 byte..4Gi      1Gi
-    measured at 300Mi to 500Mi           300Mi..500Mi     500Mi
-    the same, but it is the one to leak  300Mi..4Gi       500Mi
-    no container is running              0                0
-"""
+"""Eviction rankings for the node profiles of a cluster."""
 
 from __future__ import annotations
 
@@ -20,14 +10,13 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.admission.pod_names import build_pod_owner
 from qoslint.cluster.manifests.objects import truncate_label
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.errors import UsageError
-from qoslint.core.measurements import UsageResource
 from qoslint.core.text import join_with_and
+from qoslint.eviction.candidates import build_candidate_set, find_filling_pods
 from qoslint.eviction.observed_pods import observe_population
-from qoslint.eviction.order import find_filling_pods, get_tie_order
+from qoslint.eviction.order import get_tie_order
 from qoslint.eviction.population import Population
 from qoslint.eviction.ranking import (
     BystanderAnalysis,
@@ -39,27 +28,15 @@ from qoslint.eviction.ranking import (
 from qoslint.eviction.usage import (
     CandidateSet,
     SignalPressure,
-    UsageRange,
     UsageScenario,
-    build_candidate,
     build_leak_scenario,
     build_peak_scenario,
     build_requests_scenario,
     build_scenario,
     compute_pressure,
-    compute_usage_range,
-    get_usages_at_requests,
 )
-from qoslint.k8s.eviction.pod_stats import has_partial_disk_usage
-from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
+from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.usage.measurements import NO_MEASUREMENTS, ClusterMeasurements
-
-_RESOURCES = {
-    StarvedResource.MEMORY: UsageResource.MEMORY,
-    StarvedResource.EPHEMERAL_STORAGE: UsageResource.EPHEMERAL_STORAGE,
-    StarvedResource.INODES: UsageResource.INODES,
-    StarvedResource.PIDS: UsageResource.PROCESSES,
-}
 
 
 class RankingQuery(NamedTuple):
@@ -128,13 +105,13 @@ def rank_node(
         return None
     candidate_set = build_candidate_set(population, kubelet, query.signal, measured, leaking)
     scenario = build_named_scenario(query.scenario, query.signal, candidate_set, leaking)
-    filling = find_filling_pods(candidate_set.candidates, kubelet, query.signal)
+    filling = find_filling_pods(candidate_set, kubelet, query.signal)
     ranking = build_ranking(
         candidate_set.candidates,
         query.signal,
         pressure.pressure_range,
         scenario,
-        filling - candidate_set.measured if query.scenario == "peak" else (),
+        filling if query.scenario == "peak" else (),
     )
     return NodeRanking(
         cluster,
@@ -154,57 +131,6 @@ def _order_ties(ranking: Ranking, population: Population, measured: Collection[i
         return row.position, *get_tie_order(population.members[row.pod], request)
 
     return replace(ranking, rows=tuple(sorted(ranking.rows, key=get_order)))
-
-
-def build_candidate_set(
-    population: Population,
-    kubelet: Kubelet,
-    signal: Signal,
-    measured: ClusterMeasurements,
-    leaking: Collection[int],
-) -> CandidateSet:
-    """Build the eviction candidates of a population.
-
-    Measurements narrow a pod's usage range, but a leaking pod keeps its maximum. Disk usage is
-    measured as a total, so it is only an upper bound for a signal that covers part of it.
-    """
-    is_partial = has_partial_disk_usage(signal, kubelet.node.filesystems)
-    caps, resource = compute_pressure(kubelet, signal).caps, _RESOURCES[signal_to_resource(signal)]
-    candidates, baselines, allowed_ranges = [], [], []
-    measured_pods = set()
-    for index, member in enumerate(population.members):
-        is_running = member.has_stats or index in leaking
-        allowed, measurement = UsageRange(0, 0), None
-        if is_running:
-            allowed = compute_usage_range(member.pod, signal, caps, kubelet.features)
-            owner = build_pod_owner(member.evaluated)
-            measurement = measured.for_replica(owner, member.name).pods.get((owner, resource))
-
-        usage = allowed
-        if measurement:
-            if is_partial:
-                measurement = measurement._replace(lo=0)
-            usage = UsageRange(*measurement.clamp(*allowed))
-        candidate = build_candidate(member.worst_case_pod, usage, signal, kubelet.features)
-
-        if measurement and not is_partial:
-            measured_pods.add(index)
-            baselines.append(usage.hi)
-        else:
-            # An autoscaler's minimum says nothing about usage, but the written request does.
-            written = build_candidate(member.pod, usage, signal, kubelet.features)
-            baselines += get_usages_at_requests([written], signal)
-        if index in leaking:
-            usage = UsageRange(usage.lo, allowed.hi)
-        candidates.append(candidate._replace(usage=usage, has_stats=is_running))
-        allowed_ranges.append(allowed)
-    return CandidateSet(
-        candidates=tuple(candidates),
-        baseline=tuple(baselines),
-        min_usages=tuple(allowed.lo for allowed in allowed_ranges),
-        max_usages=tuple(allowed.hi for allowed in allowed_ranges),
-        measured=frozenset(measured_pods),
-    )
 
 
 def iter_member_names(population: Population) -> Iterator[str]:

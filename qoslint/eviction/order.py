@@ -13,18 +13,14 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.lifecycle import is_stateful
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.findings import NodeOrder, RankedWorkload
+from qoslint.eviction.candidates import build_candidate_set, find_filling_pods
 from qoslint.eviction.groups import EvictionGroup, classify_candidate
 from qoslint.eviction.observed_pods import observe_population
 from qoslint.eviction.population import NodePod
-from qoslint.eviction.usage import (
-    EvictionCandidate,
-    build_candidate,
-    compute_pressure,
-    compute_usage_range,
-)
+from qoslint.eviction.usage import EvictionCandidate, compute_pressure
 from qoslint.k8s.api.quantity import ZERO
 from qoslint.k8s.eviction.ranking import rank_for_eviction
-from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
+from qoslint.k8s.kubelet.thresholds import Signal
 from qoslint.usage.measurements import NO_MEASUREMENTS
 
 
@@ -46,17 +42,6 @@ def iter_ranks(
         position += len(tied)
 
 
-def find_filling_pods(
-    candidates: Sequence[EvictionCandidate], kubelet: Kubelet, signal: Signal
-) -> set[int]:
-    """Return the pods that can exceed their request until the node is full."""
-    if signal_to_resource(signal) in (StarvedResource.INODES, StarvedResource.PIDS):
-        return set()  # Neither can be requested.
-    whole_node = compute_pressure(kubelet, signal).caps.maximum
-    unbounded = (index for index, pod in enumerate(candidates) if pod.usage.hi == whole_node)
-    return {index for index in unbounded if candidates[index].request.value() < whole_node}
-
-
 def get_tie_order(member: NodePod, request_nanos: int) -> tuple[int, ...]:
     """Return the key that lists tied pods by the risk that they go first, and Jobs last.
 
@@ -70,32 +55,27 @@ def rank_at_limits(
     cluster: EvaluatedCluster, kubelet: Kubelet
 ) -> tuple[NodeOrder, dict[EvaluatedWorkload, RankedWorkload]]:
     """Return the order of a node, and its entries by workload. `cluster` includes its context."""
-    members = observe_population(cluster, kubelet, NO_MEASUREMENTS).members
-    pressure, pods = compute_pressure(kubelet, Signal.MEMORY), []
-    for member in members:
-        usage = compute_usage_range(member.pod, Signal.MEMORY, pressure.caps, kubelet.features)
-        pod = build_candidate(member.worst_case_pod, usage, Signal.MEMORY, kubelet.features)
-        pods.append(pod._replace(has_stats=member.has_stats))
+    population = observe_population(cluster, kubelet, NO_MEASUREMENTS)
+    candidate_set = build_candidate_set(population, kubelet, Signal.MEMORY, NO_MEASUREMENTS, ())
+    members, pods = population.members, candidate_set.candidates
+    can_evict = bool(compute_pressure(kubelet, Signal.MEMORY).thresholds)
     usages = [pod.usage.hi for pod in pods]
-    filling = find_filling_pods(pods, kubelet, Signal.MEMORY)
+    filling = find_filling_pods(candidate_set, kubelet, Signal.MEMORY)
 
     entries: dict[EvaluatedWorkload, RankedWorkload] = {}
     for position, tied in iter_ranks(pods, Signal.MEMORY, usages, filling):
         for index in sorted(tied, key=lambda i: get_tie_order(members[i], pods[i].request.nanos)):
-            rank = position if pressure.thresholds and not pods[index].critical else None
+            rank = position if can_evict and not pods[index].critical else None
             entry = _describe_pod(members[index], pods[index], kubelet, rank)
             entries.setdefault(members[index].evaluated, entry)
-    if pressure.thresholds:
-        workloads = sorted(entries.values(), key=lambda entry: entry["rank"] is None)
-    else:
-        workloads = sorted(entries.values(), key=lambda entry: -(entry["oomScoreAdj"] or 0))
+    unranked = [entry for entry in entries.values() if entry["rank"] is None]
+    unranked.sort(key=lambda entry: -(entry["oomScoreAdj"] or 0))
     order = NodeOrder(
         cluster=cluster.cluster.name,
         node=kubelet.node.name,
-        hasThreshold=bool(pressure.thresholds),
-        evictablePods=sum(not pod.critical for pod in pods) if pressure.thresholds else 0,
-        totalWorkloads=len(workloads),
-        workloads=workloads,
+        evictablePods=sum(not pod.critical for pod in pods) if can_evict else None,
+        totalWorkloads=len(entries),
+        workloads=[entry for entry in entries.values() if entry["rank"]] + unranked,
     )
     return order, entries
 

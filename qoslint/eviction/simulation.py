@@ -30,9 +30,9 @@ from qoslint.core.errors import UsageError, format_suggestion
 from qoslint.core.measurements import UsageResource
 from qoslint.core.progress import stage
 from qoslint.core.text import join_truncated
+from qoslint.eviction.candidates import build_candidate_set
 from qoslint.eviction.generic_node import build_generic_kubelet
 from qoslint.eviction.node_ranking import (
-    build_candidate_set,
     build_named_scenario,
     iter_member_names,
 )

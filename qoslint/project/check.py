@@ -9,12 +9,7 @@ from itertools import chain
 from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
-from qoslint.cluster.admission.summary import (
-    UNKNOWN,
-    get_pod_status,
-    summarize_clusters,
-    summarize_pods,
-)
+from qoslint.cluster.admission.summary import summarize_clusters, summarize_pods
 from qoslint.config.file import locate_project_refs
 from qoslint.config.rule_pages import RulePack, RulePage
 from qoslint.config.rules import load_pages
@@ -52,6 +47,7 @@ from qoslint.engine.suppression.filtering import (
     apply_suppressions,
     build_suppressed_findings,
 )
+from qoslint.eviction.order import rank_at_limits
 from qoslint.project.error_evidence import ErrorEvidence
 from qoslint.project.exclusion_advice import suggest_error_exclusion
 from qoslint.project.selection.types import Selection, TargetName, get_route
@@ -108,14 +104,13 @@ def add_orders(report: Report, clusters: Iterable[EvaluatedCluster], state: Proj
     whole = [include_context(cluster) for cluster in clusters if cluster.kubelets]
     if not whole:
         return report
-    from qoslint.eviction.order import rank_at_limits  # Most runs declare no node.
-
     orders = [rank_at_limits(item, kubelet)[0] for item in whole for kubelet in item.kubelets]
     discovery, names = state.discovery, {item.cluster.name for item in whole}
     unread = {target.route for target in discovery.plan.unrendered}
     unread.update(map(Route, chain(*discovery.not_understood.values())))
-    statuses = (get_pod_status(workload) for item in whole for workload in item.workloads)
-    is_partial = UNKNOWN in statuses or any(state.selector.may_apply_in(i, names) for i in unread)
+    pods = chain.from_iterable(item.workloads for item in whole)
+    has_unknown_pod = any(pod.qos is None and pod.admitted is not False for pod in pods)
+    is_partial = has_unknown_pod or any(state.selector.may_apply_in(item, names) for item in unread)
     return replace(report, orders=tuple(orders), has_partial_orders=is_partial)
 
 

@@ -16,16 +16,9 @@ from qoslint.cluster.admission.vertical_scaling import (
     describe_needed_minimum,
     list_exposing_requests,
 )
-from qoslint.cluster.admission.wording import capitalize_first, describe_container
+from qoslint.cluster.admission.wording import describe_container
 from qoslint.cluster.assembly.names import rank_environment
-from qoslint.core.findings import (
-    OBJECT,
-    BuiltinProblem,
-    FieldRef,
-    MoveSentence,
-    Problem,
-    choose_move,
-)
+from qoslint.core.findings import OBJECT, BuiltinProblem, FieldRef, MoveSentence, Problem
 from qoslint.core.span import get_at_path
 from qoslint.core.text import format_rank, join_truncated, join_with_and
 from qoslint.diff.messages import EXPOSURE_CLAUSES, describe_change_causes
@@ -36,6 +29,7 @@ from qoslint.eviction.usage import compute_max_memory
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.api.pod_resources import compute_eviction_requests
 
+_Containers = dict[str | None, MemoryBounds]
 _MIN_SCORE_RISE = 50  # The request then falls by 5% of the node's memory.
 
 
@@ -43,7 +37,7 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
     """Report what lets a pod be evicted or killed earlier. The first problem states its move."""
     if change.after is None or change.after.evictable is None:
         return
-    move = choose_move(_describe_moves_ahead(change))
+    move = min(_describe_moves_ahead(change), default=None)
     for problem in _iter_problems(change):
         yield replace(BuiltinProblem.from_problem(problem), move=move)
         move = None
@@ -51,7 +45,7 @@ def check_change(change: WorkloadChange) -> Iterator[Problem]:
 
 def _describe_moves_ahead(change: WorkloadChange) -> Iterator[MoveSentence]:
     label, is_stateless = change.subject.label, not is_stateful(change.subject)
-    for cluster, place, node, before, after, (old_total, new_total) in change.moves:
+    for cluster, place, node, before, after, old_total, new_total in change.moves:
         if after < before:
             precedence = is_stateless, rank_environment(cluster), after - before, after
             rank = format_rank(after, new_total) if before <= old_total else after
@@ -62,7 +56,7 @@ def _describe_moves_ahead(change: WorkloadChange) -> Iterator[MoveSentence]:
 def _iter_problems(change: WorkloadChange) -> Iterator[Problem]:
     if change.exposure in (ExposureChange.EXPOSED, ExposureChange.FURTHER_EXPOSED):
         yield _describe_exposure(change)
-    elif (change.moves or change.scores) and is_stateful(change.subject):
+    elif is_stateful(change.subject) and not list_exposing_requests(change.subject.scaled):
         yield from _check_stateful_pod(change)
     priority = change.find_difference("priority")
     if priority is None:
@@ -115,60 +109,69 @@ def _list_causes(change: WorkloadChange) -> list[MemoryBounds]:
 
 def _check_stateful_pod(change: WorkloadChange) -> Iterator[Problem]:
     """Report a pod that could exceed its request already, if its own edit makes that worse."""
-    assert change.before is not None
-    assert change.subject.effective is not None
     old_request, old_excess, old = _measure_memory(change.before)
-    request, excess, new = _measure_memory(change.subject)
+    request, excess, new = _measure_memory(change.after)
     if old_excess <= 0 or excess <= 0 or request > old_request:
         return
+    cut = [key for key in new if key in old and new[key].request.nanos < old[key].request.nanos]
+    grown = [key for key in new if new[key].excess > (old[key].excess if key in old else 0)]
+    score = max(change.scores, key=lambda i: (i.rise, i.key.container in cut), default=None)
+    is_score_higher = score and score.rise >= _MIN_SCORE_RISE and request < old_request
+    is_ahead = excess > old_excess and any(move.after < move.before for move in change.moves)
+
     # The score comes first, because the help for a larger excess can leave the request too low.
-    score = max(change.scores, key=lambda item: item.rise, default=None)
-    if score and score.rise >= _MIN_SCORE_RISE and request < old_request:
+    if score and is_score_higher and _may_need_more(change, cut):
+        names = [name for name in old if name in cut or name in grown]
         claim = (
-            f"On node {score.key.node}, the oom_score_adj of {score.key.container!r} in {OBJECT} "
-            f"rises from {score.before} to {score.after}, so it is OOM-killed sooner"
+            f"On node {score.key.node}, the oom_score_adj of container {score.key.container!r} in "
+            f"{OBJECT} rises from {score.before} to {score.after}, so it can be OOM-killed sooner"
         )
-        names = [name for name in new if name in old and _list_reversals(old[name], new[name])]
-        steps = (step for name in names for step in _list_reversals(old[name], new[name]))
+        steps = (step for name in names for step in _iter_reversals(old[name], new[name]))
         advice = (
-            f"{capitalize_first(join_with_and(steps))}. Measured usage can justify the cut: a "
-            "lower request is accepted if it covers the peak that `qoslint snapshot` measures."
+            f"To undo the edit, {join_with_and(steps)}. Measured usage can justify the cut: this "
+            "warning ends if `qoslint snapshot` shows that the lower request covers the peak."
         )
-    elif excess > old_excess and any(move.after < move.before for move in change.moves):
+    elif is_ahead and _may_need_more(change, grown) and (effective := change.subject.effective):
+        names = grown
         claim = f"{OBJECT} can now exceed its memory request by more, so it can be evicted earlier"
-        former = {name: bounds.excess for name, bounds in old.items()}
-        names = [name for name, bounds in new.items() if bounds.excess > former.get(name, 0)]
         limits = [(new[name].container, new[name].limit) for name in names]
-        advice = describe_equal_amounts(MEMORY, limits, change.subject.effective, change.kubelets)
+        advice = describe_equal_amounts(MEMORY, limits, effective, change.kubelets)
     else:
         return
-    measured = (item for item in change.measured if item.resource == MEMORY)
-    fits = {item.container: item.usage.peak <= item.request for item in measured}
-    is_request_enough = all(fits.get(name, fits.get(None)) for name in names)
-    change = _select_edits(change, partial(_may_expose, names))
-    if not is_request_enough and any(cause.kind is CauseKind.TEMPLATE for cause in change.causes):
-        message = f"{claim}. This is because {describe_change_causes(change)}."
-        yield Problem(change.primary_ref, message, help=advice)
+    edited = _select_edits(change, partial(_may_expose, names))
+    if any(cause.kind is CauseKind.TEMPLATE for cause in edited.causes):
+        message = f"{claim}. This is because {describe_change_causes(edited)}."
+        yield Problem(edited.primary_ref, message, help=advice)
 
 
-def _measure_memory(item: EvaluatedWorkload) -> tuple[int, float, dict[str | None, MemoryBounds]]:
+def _measure_memory(evaluated: EvaluatedWorkload | None) -> tuple[int, float, _Containers]:
     """Return a pod's request in bytes, by how much it can exceed that, and its containers."""
-    assert item.effective is not None
-    pod, features = apply_least_requests(item.effective.pod, item.scaled), item.effective.features
+    if evaluated is None or (effective := evaluated.effective) is None:
+        return 0, 0, {}
+    pod, features = apply_least_requests(effective.pod, evaluated.scaled), effective.features
     request = compute_eviction_requests(pod, features)[MEMORY].value()
     excess = (compute_max_memory(pod, features) or math.inf) - request
-    return request, excess, {bounds.name: bounds for bounds in iter_memory_bounds(pod, features)}
+    bounds = {item.name: item for item in iter_memory_bounds(pod, features)}
+    has_pod_limit = None in bounds and bounds[None].limit.nanos  # It caps all containers together.
+    return request, excess, {None: bounds[None]} if has_pod_limit else bounds
 
 
-def _list_reversals(old: MemoryBounds, new: MemoryBounds) -> list[str]:
-    """Name a request that falls, and a limit that no longer admits it or would be reported next."""
-    owner, steps = describe_container(new.container), []
-    if new.request.nanos < old.request.nanos:
-        steps.append(f"set the memory request of {owner} back to {old.request}")
-    if not old.request.nanos <= (new.limit.nanos or math.inf) <= (old.limit.nanos or math.inf):
+def _may_need_more(change: WorkloadChange, names: Collection[str | None]) -> bool:
+    """Return whether one of the containers has no measured usage, or more than it requests."""
+    measured = (item for item in change.measured if item.resource == MEMORY)
+    covers_peak = {item.container: item.usage.peak <= item.request for item in measured}
+    return any(not covers_peak.get(name, covers_peak.get(None)) for name in names)
+
+
+def _iter_reversals(old: MemoryBounds, new: MemoryBounds) -> Iterator[str]:
+    """Restore the request, and a limit that would not admit it or would be reported next."""
+    owner = describe_container(new.container)
+    if new.request.nanos != old.request.nanos:
+        yield f"set the memory request of {owner} back to {old.request}"
+    old_limit, new_limit = old.limit.nanos or math.inf, new.limit.nanos or math.inf
+    if new_limit < old.request.nanos or new_limit > old_limit:
         limit = f"the memory limit of {owner}"
-        steps.append(f"set {limit} back to {old.limit}" if old.limit.nanos else f"remove {limit}")
-    return steps
+        yield f"set {limit} back to {old.limit}" if old.limit.nanos else f"remove {limit}"
 
 
 def _select_edits(

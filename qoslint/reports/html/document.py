@@ -19,11 +19,10 @@ from qoslint.cluster.assembly.names import is_users_name
 from qoslint.cluster.manifests.autoscalers import ScaledAmounts
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.text import format_count
+from qoslint.eviction.candidates import build_candidate_set, find_filling_pods
 from qoslint.eviction.generic_node import build_generic_kubelet
 from qoslint.eviction.groups import classify_candidate, is_group_uncertain
-from qoslint.eviction.node_ranking import build_candidate_set
 from qoslint.eviction.observed_pods import find_node_sample, list_running_hooks, observe_population
-from qoslint.eviction.order import find_filling_pods
 from qoslint.eviction.population import (
     ExclusionCause,
     NodePod,
@@ -269,8 +268,7 @@ def _classify_workloads(
     for kubelet in (*cluster.kubelets, build_generic_kubelet(cluster)):
         population = build_population(cluster, kubelet, running_hooks)
         candidate_set = build_candidate_set(population, kubelet, Signal.MEMORY, measured, ())
-        filling = find_filling_pods(candidate_set.candidates, kubelet, Signal.MEMORY)
-        filling -= candidate_set.measured
+        filling = find_filling_pods(candidate_set, kubelet, Signal.MEMORY)
         for index, member in enumerate(population.members):
             candidate = candidate_set.candidates[index]
             group = classify_candidate(candidate, Signal.MEMORY)

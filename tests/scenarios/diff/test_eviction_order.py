@@ -85,8 +85,8 @@ class TestSummary:
         container = format_container(format_memory("64Mi"))
         job = {"job.yaml": format_pod("import", container, restartPolicy="Never")}
         assert (
-            "if every pod uses its limit: NODE EVICTED FIRST FIRST STATEFUL ITS RANK "
-            "general shop/mailer shop/ledger 4 of 4 4 pods"
+            "if every pod uses its limit: NODE EVICTED FIRST FIRST STATEFUL (RANK) "
+            "general shop/mailer shop/ledger (4 of 4) 4 pods"
         ) in summarize(history, SHOP | job)
 
     @pytest.mark.parametrize("arguments", [["--quiet"], ["--since", "HEAD"], ["-qo", "markdown"]])
@@ -104,22 +104,22 @@ class TestSummary:
         files = {CONFIG: SHOP[CONFIG]} | ledger() | overlay
         files |= under("mailer", stateless("mailer", "256Mi", "1Gi"))
         text = summarize(history, files, "ledger.yaml", "--select", "QOS701")
-        assert "general shop/mailer shop/ledger 2 of 2" in text
+        assert "general shop/mailer shop/ledger (2 of 2)" in text
 
     def test_counts_a_tie(self, history):
         files = SHOP | stateless("web", "1Gi", None) | ledger(limit=None)
         files |= stateless("queue", "64Mi", None, kind="StatefulSet")
-        assert "3 workloads tie shop/ledger and 1 more 1 of 4" in summarize(history, files)
+        assert "3 workloads tie shop/ledger and 1 more (1 of 4)" in summarize(history, files)
 
     def test_says_that_a_named_pod_is_within_its_request(self, history):
         text = summarize(history, SHOP | ledger(limit="2Gi"))
-        assert "3 of 3 shop/ledger cannot exceed its memory request." in text
+        assert "(3 of 3) shop/ledger cannot exceed its memory request." in text
         assert "mailer cannot" not in text
 
     def test_omits_a_total_that_critical_pods_put_below_the_rank(self, history):
         files = SHOP | stateless("dns", "64Mi", "1Gi", **CRITICAL)
-        assert "shop/ledger 3 of 3 " in summarize(history, files)
-        assert "shop/ledger 4 shop/ledger cannot" in summarize(history, ledger(limit="2Gi"))
+        assert "shop/ledger (3 of 3) " in summarize(history, files)
+        assert "shop/ledger (4) shop/ledger cannot" in summarize(history, ledger(limit="2Gi"))
 
     def test_says_that_a_priority_is_unknown(self, history):
         text = summarize(history, SHOP | ledger(priorityClassName="elsewhere"))
@@ -134,7 +134,7 @@ class TestSummary:
         tainted = NODE.replace("general", "gpu, taints: [{key: a, effect: NoSchedule}]")
         nodes = f"nodes: [{NODE}, {NODE.replace('general', 'spot')}, {tainted}]"
         text = summarize(history, SHOP | {CONFIG: nodes})
-        assert "ITS RANK general and spot shop/mailer shop/ledger 3 of 3 3 pods" in text
+        assert "(RANK) general and spot shop/mailer shop/ledger (3 of 3) 3 pods" in text
 
     def test_shows_three_rows_with_production_first(self, history):
         names = "dev", "qa", "staging", "prod"
@@ -142,7 +142,7 @@ class TestSummary:
         for name in names:
             files |= under(name, stateless(f"{name}-web", "64Mi", "1Gi"))
         text = summarize(history, files)
-        assert re.findall(r"(\w+) general shop/\1-web", text) == ["prod", "dev", "qa"]
+        assert re.findall(r"general in cluster (\w+) shop/\1-web", text) == ["prod", "dev", "qa"]
         assert "To see the other nodes, run `qoslint rank`." in text
 
     @pytest.mark.parametrize(
@@ -161,7 +161,7 @@ class TestSummary:
     def test_is_not_folded_in_the_job_summary(self, history):
         history.commit(SHOP | ledger(limit="2Gi"))
         shown = history.run("check", "-o", "markdown").stdout.partition("<summary>Details")[0]
-        assert "| general | shop/mailer | shop/ledger | 3 of 3 |\n| | shop/ledger cannot" in shown
+        assert "| general | shop/mailer | shop/ledger (3 of 3) |\n| | shop/ledger cannot" in shown
 
     @pytest.mark.parametrize("name", ["text", "markdown", "json", "sarif"])
     def test_escapes_names(self, history, name):
@@ -270,7 +270,13 @@ class TestMoves:
         base = {CONFIG: f"nodes: [{NODE}]\nclusters: [{{name: old, paths: [.]}}]"} | PODS
         head = {CONFIG: base[CONFIG].replace("old", "new")} | ledger(limit="2400Mi")
         head["web.yaml"] = workload("storefront", "512Mi", "1Gi")
-        assert list_effects(history, base, head) == []
+        assert list_effects(history, base, head, "mailer.yaml") == []
+
+    def test_edit_moves_past_a_renamed_workload_in_a_renamed_cluster(self, history):
+        base = {CONFIG: f"nodes: [{NODE}]\nclusters: [{{name: old, paths: [.]}}]"} | PODS
+        head = {CONFIG: base[CONFIG].replace("old", "new")} | ledger(limit="2700Mi")
+        head["web.yaml"] = workload("storefront", "512Mi", "1Gi")
+        assert list_effects(history, base, head) == ["eviction rank on general: 3 of 3 → 2 of 3"]
 
     def test_build_that_fails_in_one_revision_causes_no_move(self, history):
         base = {CONFIG: SHOP[CONFIG], "app/kustomization.yaml": "resources: [web.yaml]"}
@@ -379,14 +385,23 @@ class TestStatefulPod:
     def test_higher_score_is_undone_by_its_help(self, history, before, after, steps):
         [finding] = list_findings(history, SHOP | ledger(*before), ledger(*after))
         assert (
-            "oom_score_adj of 'main' in StatefulSet shop/ledger rises from 750"
+            "oom_score_adj of container 'main' in StatefulSet shop/ledger rises from 750"
             in finding["message"]
         )
         assert "requests" in read_line(history, finding)
-        advice = f"Set the memory request of * back to 2Gi{steps}. Measured usage can justify"
+        advice = f"To undo the edit, set the memory request of * back to 2Gi{steps}. Measured usage"
         assert finding["help"].startswith(advice.replace("*", "container 'main'"))
         limit = before[1] if steps else after[1]
         assert list_findings(history, ledger(*before), ledger("2Gi", limit)) == []
+
+    @pytest.mark.parametrize(
+        ("limit", "steps"),
+        [("512Mi", []), ("1Gi", [("request", "64Mi"), ("limit", "128Mi")])],
+    )
+    def test_help_restores_a_sidecar_only_as_a_whole(self, history, limit, steps):
+        base = SHOP | ledger("2Gi", "2304Mi", sidecar("64Mi", "128Mi"))
+        [finding] = list_findings(history, base, ledger("1Gi", "2304Mi", sidecar("512Mi", limit)))
+        assert re.findall(r"(\w+) of container 'exporter' back to (\w+)", finding["help"]) == steps
 
     @pytest.mark.parametrize(("request_", "count"), [("1640Mi", 1), ("1648Mi", 0)])
     def test_score_must_rise_by_fifty(self, history, request_, count):
@@ -408,6 +423,33 @@ class TestStatefulPod:
 
     def test_needs_a_declared_node(self, history):
         assert list_findings(history, PODS, ledger("256Mi", "4Gi")) == []
+
+    def test_help_leaves_the_containers_under_a_pod_limit_alone(self, history):
+        def build(limit):
+            return ledger(None, None, sidecar(None, None), resources=format_memory("2Gi", limit))
+
+        [finding] = list_findings(history, SHOP | build("2304Mi"), build("4Gi"))
+        assert "request of the pod-level block to its limit 4Gi." in finding["help"]
+
+    def test_is_silent_if_an_autoscaler_decides_the_request(self, history):
+        autoscaler = (
+            "apiVersion: autoscaling.k8s.io/v1\nkind: VerticalPodAutoscaler\n"
+            "metadata: {name: ledger, namespace: shop}\n"
+            "spec:\n  targetRef: {apiVersion: apps/v1, kind: StatefulSet, name: ledger}\n"
+            "  resourcePolicy:\n    containerPolicies:\n"
+            "    - {containerName: main, controlledValues: RequestsOnly, minAllowed: {memory: 2Gi}}"
+        )
+        base = SHOP | {"autoscaler.yaml": autoscaler}
+        assert list_findings(history, base, ledger("4Gi", "4Gi")) == []
+        assert "3 of 3 → 1 of 3" in history.diff("HEAD~1")
+
+    def test_names_the_edited_container_if_a_sidecar_shares_its_score(self, history):
+        proxy = format_container(format_memory("64Mi", "64Mi"), "proxy", restartPolicy="Always")
+        base = SHOP | ledger(initContainers=f"[{proxy}]")
+        [finding] = list_findings(
+            history, base, ledger("1Gi", "1100Mi", initContainers=f"[{proxy}]")
+        )
+        assert "oom_score_adj of container 'main'" in finding["message"]
 
     def test_needs_an_edit_of_the_workload(self, history):
         limits = (

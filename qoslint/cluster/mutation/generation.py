@@ -25,13 +25,13 @@ from qoslint.cluster.mutation.matching import (
 from qoslint.cluster.mutation.mutations import MutatingPolicy, MutatorOverride, PolicyContext
 from qoslint.core.fields import Fields, as_mapping, as_str
 from qoslint.core.span import FieldPath, get_at_path
+from qoslint.k8s.admission.scope import LIMITING_KINDS
 
 PROFILE_KIND = ("kubeflow.org", "Profile")
 GENERATING_POLICY_KIND = ("policies.kyverno.io", "GeneratingPolicy")
 
 GENERATOR_KINDS = (*KYVERNO_KINDS, GENERATING_POLICY_KIND, PROFILE_KIND)
 """The API group and kind of the objects that can generate LimitRanges and quotas."""
-_KINDS = ("LimitRange", "ResourceQuota")
 _TRIGGER_NAME = re.compile(r"\{\{ *request\.(object\.metadata\.)?name *\}\}")
 _TRIGGER_NAMESPACE = re.compile(r"\{\{ *request\.(object\.metadata\.)?namespace *\}\}")
 _MAX_RULES = 100
@@ -83,7 +83,7 @@ def _iter_generators(
             quota = _build_object(obj, path, "ResourceQuota", obj.name, "kf-resource-quota", spec)
             yield Generator(obj, path, quota.kind, (quota,))
     for obj in context.by_kind[GENERATING_POLICY_KIND]:
-        for kind in _KINDS:
+        for kind in LIMITING_KINDS:
             if kind.lower() in obj.document.text.lower():
                 yield Generator(obj, ("spec",), kind, (), namespaces)
     for count, (rule, unknown) in enumerate(_iter_generate_rules(context, namespaces)):
@@ -102,7 +102,7 @@ def _iter_generate_rules(
             for index, rule in iter_rules(obj):
                 generated = set(_iter_generated_kinds(as_mapping(rule.get("generate"))))
                 path = ("spec", "rules", index, "generate")
-                for kind in _KINDS:
+                for kind in LIMITING_KINDS:
                     if kind in generated:
                         yield rule, Generator(obj, path, kind, (), namespaces)
 

@@ -26,6 +26,7 @@ from typing import Any, NamedTuple
 
 from qoslint.core.fields import Fields, as_list, as_mapping, get_str, iter_strings
 from qoslint.core.package_data import find_data_dir
+from qoslint.k8s.admission.scope import LIMITING_KINDS
 from qoslint.renderers.parsing import ParsedFile
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderTarget
@@ -165,7 +166,7 @@ class CheckedInput:
 
 
 def _has_policy_kind(text: str) -> bool:
-    mentioned = [kind for kind in ("LimitRange", "ResourceQuota") if kind in text]
+    mentioned = [kind for kind in LIMITING_KINDS if kind in text]
     return bool(mentioned) and not find_kinds(text).isdisjoint(mentioned)
 
 

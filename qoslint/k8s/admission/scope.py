@@ -44,6 +44,9 @@ from qoslint.k8s.api.priority import (
 )
 from qoslint.k8s.api.validation.field import MAX_ERRORS, FieldError
 
+LIMITING_KINDS = ("LimitRange", "ResourceQuota")
+"""The kinds that limit the pods of their namespace."""
+
 _T = TypeVar("_T")
 
 

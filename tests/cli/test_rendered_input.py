@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 from pathlib import Path
 
 import pytest
@@ -20,11 +21,8 @@ RELEASE_IN_NO_CLUSTER = (
     "This release is in none of your clusters, so their LimitRanges and quotas do not apply. "
     "If a cluster deploys a values file, pass that file as the PATH, without -f."
 )
-OUTSIDE_REPOSITORY = (
-    "This output of Helm is in no repository, so your configuration, LimitRanges and quotas do "
-    "not apply. To apply them, pass its values file or chart as the PATH."
-)
-HINTS = (SEVERAL_CLUSTERS, KEEPS_DEFAULT, NO_NAMESPACE, RELEASE_IN_NO_CLUSTER, OUTSIDE_REPOSITORY)
+PIPE_FILE = "was checked without the LimitRanges and quotas of your repository."
+HINTS = (SEVERAL_CLUSTERS, KEEPS_DEFAULT, NO_NAMESPACE, RELEASE_IN_NO_CLUSTER, PIPE_FILE)
 
 ROOT = Path(__file__).parents[2]
 URL = "https://example.com/acme/deploy"
@@ -285,6 +283,10 @@ class TestHintsForReleases:
         repository.write(TWO_CLUSTERS | RELEASE)
         assert check(*RELEASE_ARGUMENTS) == ([], [RELEASE_IN_NO_CLUSTER])
 
+    def test_isolated_release_needs_no_hint(self, check, repository):
+        repository.write(TWO_CLUSTERS | RELEASE)
+        assert check(*RELEASE_ARGUMENTS, "--isolated") == ([], [])
+
     def test_clusters_without_a_policy_need_no_hint(self, check, repository):
         repository.write(GIT | RELEASE | WEB_APPLICATION)
         assert check(*RELEASE_ARGUMENTS) == ([], [])
@@ -295,32 +297,73 @@ class TestHintsForReleases:
 
 
 class TestHintsForFiles:
-    HELM_OUTPUT = f"---\n# Source: web/templates/web.yaml\n{format_web('shop')}"
+    @pytest.fixture
+    def follow_hint(self, qoslint, check):
+        """Return a function that checks a file, and then runs the command of the hint."""
+
+        def run(file, cwd):
+            report = json.loads(qoslint("check", file, "-o", "json", cwd=cwd).stdout)
+            [hint] = [item["message"] for item in report["notices"] if PIPE_FILE in item["message"]]
+            [command] = re.findall("`qoslint check (.*)`", hint)
+            *arguments, redirect, piped = shlex.split(command.replace("NAMESPACE", "shop"))
+            assert redirect == "<"
+            return check(*arguments, input=(cwd / piped).read_text("utf-8"), cwd=cwd)
+
+        return run
+
+    @pytest.mark.parametrize("file", ["web.yaml", "my output/web.yaml"])
+    def test_command_gives_a_file_its_namespace(self, check, follow_hint, repository, file):
+        repository.write(PLATFORM | {file: format_web()})
+        assert check(file) == ([], [PIPE_FILE])
+        assert follow_hint(file, repository.root) == (["QOS203"], [])
+
+    def test_namespace_default_may_come_from_helm(self, follow_hint, repository):
+        repository.write(PLATFORM | {"web.yaml": format_web("default")})
+        assert follow_hint("web.yaml", repository.root) == ([], [KEEPS_DEFAULT])
 
     @pytest.mark.parametrize(
-        ("files", "expected"),
+        ("files", "arguments", "errors"),
         [
-            ({"web.yaml": HELM_OUTPUT}, ([], [OUTSIDE_REPOSITORY])),
-            ({"web.yaml": format_web("shop")}, ([], [])),
-            ({"web.yaml": HELM_OUTPUT, **GIT}, ([], [])),
-            ({"web.yaml": HELM_OUTPUT, ".qoslint.yaml": "kubernetes: '1.36'"}, ([], [])),
-            ({"web.yaml": f"{HELM_OUTPUT}---\n{LIMIT_RANGE}"}, (["QOS203"], [])),
+            pytest.param(PLATFORM, "out", [], id="directory"),
+            pytest.param(PLATFORM, "out/web.yaml --isolated", [], id="isolated"),
+            pytest.param(GIT, "out/web.yaml", [], id="no LimitRange"),
+            pytest.param(
+                PLATFORM | {"out/web.yaml": format_web("ops")}, "out/web.yaml", [], id="namespace"
+            ),
+            pytest.param(
+                PLATFORM | {"app.yaml": format_application("a", "out").replace("shop", "default")},
+                "out/web.yaml",
+                [],
+                id="deployed",
+            ),
+            pytest.param(
+                PLATFORM | {"out/limits.yaml": remove_namespace(LIMIT_RANGE)},
+                "out/web.yaml",
+                ["QOS203"],
+                id="own LimitRange",
+            ),
         ],
-        ids=["Helm", "not Helm", "in Git", "configured", "own LimitRange"],
     )
-    def test_only_output_of_helm_without_context_gets_one(self, check, repository, files, expected):
-        repository.write(files)
-        assert check("web.yaml") == expected
+    def test_other_input_needs_no_hint(self, check, repository, files, arguments, errors):
+        repository.write({"out/web.yaml": format_web()} | files)
+        assert check(*arguments.split()) == (errors, [])
 
-    def test_repository_in_the_current_directory_applies_only_as_context(self, check, repository):
+    @pytest.mark.parametrize("namespace", [None, "shop"])
+    def test_file_outside_the_repository_is_piped(self, check, follow_hint, repository, namespace):
         repository.write({f"repo/{name}": text for name, text in PLATFORM.items()})
-        repository.write({"out/web.yaml": self.HELM_OUTPUT})
+        repository.write({"out/web.yaml": format_web(namespace)})
         cwd = repository.root / "repo"
-        assert check("../out/web.yaml", cwd=cwd) == ([], [OUTSIDE_REPOSITORY])
+        assert check("../out/web.yaml", cwd=cwd) == ([], [PIPE_FILE])
+        assert follow_hint("../out/web.yaml", cwd) == (["QOS203"], [])
         assert check("../out/web.yaml", "--context", "platform", cwd=cwd) == (["QOS203"], [])
+        assert check("../out", cwd=cwd) == ([], [])
+
+    def test_without_any_repository_there_is_no_hint(self, check, repository):
+        repository.write({"web.yaml": format_web()})
+        assert check("web.yaml") == ([], [])
 
     def test_current_directory_may_be_unreadable(self, check, repository, monkeypatch):
-        file = repository.write_file("out/web.yaml", self.HELM_OUTPUT)
+        file = repository.write_file("out/web.yaml", format_web("shop"))
         cwd = repository.write_file("private/.git/config").parents[1]
 
         def deny(function):
@@ -334,4 +377,96 @@ class TestHintsForFiles:
         # The tests may run as root, whom the mode of a directory does not stop.
         for name in ("stat", "lstat"):
             monkeypatch.setattr(os, name, deny(getattr(os, name)))
-        assert check(file, cwd=cwd) == ([], [OUTSIDE_REPOSITORY])
+        assert check(file, cwd=cwd) == ([], [])
+
+
+DEPLOYED_PLATFORM = PLATFORM | {"apps/platform.yaml": format_application("platform", "platform")}
+
+
+class TestUndeployedFiles:
+    @pytest.fixture
+    def find(self, qoslint):
+        """Return a function that gives the findings about admission in a run that passes."""
+
+        def run(*arguments):
+            result = qoslint("check", *arguments, "--select=QOS203,QOS216,QOS802", "-o", "json")
+            assert result.returncode == 0
+            return json.loads(result.stdout)["findings"]
+
+        return run
+
+    @pytest.mark.parametrize("path", ["out/web.yaml", "out", "."])
+    def test_rejection_in_a_cluster_is_a_warning(self, find, check, repository, path):
+        repository.write(DEPLOYED_PLATFORM | {"out/web.yaml": format_web("shop")})
+        [finding] = find(path)
+        assert (finding["rule"], finding["severity"]) == ("QOS216", "warning")
+        assert finding["message"] == (
+            "qoslint cannot tell whether Deployment shop/web is deployed to in-cluster. If it is, "
+            "LimitRange limits rejects its pods: maximum memory usage per Container is 1Gi, "
+            "but limit is 2Gi."
+        )
+        assert "`qoslint check -`" in finding["help"]
+        assert check("-", input=format_web("shop")) == (["QOS203"], [])
+
+    @pytest.mark.parametrize("policy", [LIMIT_RANGE, QUOTA], ids=["LimitRange", "quota"])
+    def test_change_loads_the_policies_of_clusters(self, find, repository, policy):
+        repository.write(DEPLOYED_PLATFORM | {"platform/limits.yaml": policy}).commit()
+        assert find() == []
+        repository.write({"out/web.yaml": format_web("shop")})
+        assert [item["rule"] for item in find("--since=HEAD")] == ["QOS216"]
+
+    def test_only_the_rejecting_cluster_is_named(self, find, repository):
+        for name, maximum in [("dev", "1Gi"), ("prod", "4Gi")]:
+            application = format_application(name, name).replace("in-cluster", name)
+            repository.write({f"apps/{name}.yaml": application, f"{name}/l.yaml": LIMITS % maximum})
+        repository.write(GIT | {"web.yaml": format_web("shop")})
+        [finding] = find("web.yaml")
+        assert "is deployed to dev." in finding["message"]
+
+    @pytest.mark.parametrize(
+        "text",
+        [
+            pytest.param(format_web("shop").replace("2Gi", "1Gi"), id="admitted"),
+            pytest.param(format_workload("web", namespace="shop"), id="only gets defaults"),
+            pytest.param(format_web("ops"), id="other namespace"),
+            pytest.param(format_web(), id="no namespace"),
+            pytest.param(f"{format_web('shop')}---\n{LIMITS % '4Gi'}", id="own definition"),
+        ],
+    )
+    def test_other_files_get_no_warning(self, find, repository, text):
+        repository.write(DEPLOYED_PLATFORM | {"out/web.yaml": text})
+        assert find("out/web.yaml") == []
+
+
+AUTOSCALER = """\
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata: {name: web, namespace: shop}
+spec: {scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: web}, maxReplicas: %s}
+"""
+
+
+class TestPipedAutoscalers:
+    WEB = format_workload("web", namespace="shop", limits="memory: 256Mi")
+
+    @pytest.fixture
+    def list_excesses(self, qoslint, repository):
+        """Return a function that pipes an autoscaler, beside one that the repository deploys."""
+
+        def run(deployed, piped):
+            repository.write(DEPLOYED_PLATFORM | {"platform/limits.yaml": QUOTA})
+            repository.write({"platform/web.yaml": f"{self.WEB}---\n{deployed}"})
+            stream = f"{self.WEB}---\n{piped}"
+            result = qoslint("check", "-", "--select=QOS803", "-o", "json", input=stream)
+            return [item["message"] for item in json.loads(result.stdout)["findings"]]
+
+        return run
+
+    def test_piped_autoscaler_replaces_the_deployed_one(self, list_excesses):
+        [message] = list_excesses(AUTOSCALER % 2, AUTOSCALER % 9)
+        assert "cannot scale Deployment shop/web to 9 pods" in message
+        assert list_excesses(AUTOSCALER % 9, AUTOSCALER % 2) == []
+
+    def test_autoscaler_with_another_name_stays_and_contradicts_it(self, list_excesses):
+        other = (AUTOSCALER % 2).replace("name: web, namespace", "name: other, namespace")
+        assert list_excesses(other, AUTOSCALER % 9) == []

@@ -23,6 +23,12 @@ from tests.usage.snapshot.builders import PEAK, snapshot
 
 RULES = "best-effort-pod,QOS901,QOS902"
 CHART_REF = "chartRef: {kind: OCIRepository, name: src}"
+QUOTA = """\
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: team, namespace: shop}
+spec: {hard: {limits.memory: 8Gi}}
+"""
 
 
 def list_best_effort_lines(project):
@@ -46,6 +52,17 @@ def test_releases_share_one_download_and_later_runs_make_no_request(project, ser
         assert project.run("pods", *options).stdout == first
     assert project.run("fetch").stdout == "1 remote source: 1 cached.\n"
     assert [path for path, _ in server.requests] == ["/index.yaml", "/web-1.0.0.tgz"]
+
+
+def test_upgrade_of_a_downloaded_chart_advises_a_value_or_a_patch(project, server):
+    server.add_chart("web", "1.0.0", chart(resources=GUARANTEED))
+    server.add_chart("web", "2.0.0", chart("2.0.0", BURSTABLE))
+    project.write({"a.yaml": application(server.url, "1.0.0", "chart: web")}).commit()
+    project.write({"a.yaml": application(server.url, "2.0.0", "chart: web")})
+
+    output = project.run("check", "--fetch", "--since=HEAD", "--select=QOS005").stdout
+
+    assert "with a Helm value or, if there is none, a patch." in " ".join(output.split())
 
 
 def test_a_default_is_reported_at_the_release_and_a_value_at_its_line(project, server):
@@ -326,6 +343,22 @@ def test_pod_with_a_gpu_needs_a_patch_only_if_the_chart_has_no_value(project, se
     [finding] = project.run_json("check", "--fetch", "--select=QOS104")["findings"]
 
     assert "nvidia.com/gpu" not in finding["help"]
+    assert ("patch the rendered manifest" in finding["help"]) == is_literal
+
+
+@pytest.mark.parametrize("is_literal", [False, True])
+def test_pod_under_a_quota_needs_a_patch_only_if_the_chart_has_no_value(
+    project, server, is_literal
+):
+    files = chart_files()
+    if is_literal:
+        files["web/templates/pod.yaml"] = pod("web")
+    server.add_chart("web", "1.0.0", pack(files))
+    project.write({"a.yaml": application(server.url, "1.0.0", "chart: web"), "quota.yaml": QUOTA})
+
+    report = project.run_json("check", "--fetch", "--select=QOS802", "--context=quota.yaml")
+
+    [finding] = report["findings"]
     assert ("patch the rendered manifest" in finding["help"]) == is_literal
 
 

@@ -5,7 +5,7 @@ import pytest
 from qoslint.renderers.helm.charts import ChartTree
 from qoslint.renderers.helm.templates import data_flow
 from qoslint.renderers.helm.templates.data_flow import trace_reads
-from qoslint.renderers.helm.value_use.suggestions import suggest_keys
+from qoslint.renderers.helm.value_use.suggestions import get_component, suggest_keys
 
 KEY = ("web", "resources", "limits", "memory")
 
@@ -67,6 +67,36 @@ def test_key_is_not_read(template):
     assert not trace_reads(build_tree(template), {}).has_setting(KEY)
 
 
+def is_read_from_list(expression):
+    """Return whether an expression reads `KEY`, if the dot is the list of `db` and `web`."""
+    helper = '{{ define "r" }}{{ (' + expression + ").resources }}{{ end }}"
+    template = helper + '{{ include "r" (list .Values.db .Values.web) }}'
+    return trace_reads(build_tree(template), {}).has_setting(KEY)
+
+
+@pytest.mark.parametrize("expression", ["first .", ". | mustFirst", "index . 0"])
+def test_other_position_of_a_list_is_not_read(expression):
+    assert not is_read_from_list(expression)
+
+
+@pytest.mark.parametrize(
+    "expression",
+    [
+        "index . 1",
+        "last .",
+        "index . (add 0 1)",
+        "first (rest .)",
+        "first (reverse .)",
+        "index (slice . 1) 0",
+        'index (prepend . "a") 2',
+        'index (concat (list "a") .) 2',
+        pytest.param(f"index . {'9' * 5000}", id="huge index"),
+    ],
+)
+def test_position_that_may_be_selected_is_read(expression):
+    assert is_read_from_list(expression)
+
+
 def test_subcharts_have_their_own_scope_and_share_globals():
     template = "{{ .Values.resources }}{{ .Values.global.priorityClassName }}"
     reads = trace_reads(build_tree("", subcharts=(build_tree(template, "web"),)), {})
@@ -106,6 +136,8 @@ def test_equal_nested_mappings_are_compared_quickly():
     [
         ("resources", "server.resources server.init.resources", "server.resources"),
         ("resources", "db.resources web.resources", "db.resources web.resources"),
+        ("resources", "a.storage.resources a.controller.resources", "a.controller.resources"),
+        ("storage.resources", "a.storage.resources a.controller.resources", "a.storage.resources"),
         ("global.resources", "db.resources server.resources", "server.resources"),
         ("sub.web.resources", "sub.db.resources sub.cache.resources", ""),
         ("sever.resources", "db.resources server.resources", "server.resources"),
@@ -127,3 +159,17 @@ def test_suggestions(name, effective, expected):
     key = split(f"{name}.limits.memory")
     found = suggest_keys(key, split(name), leaves + others, is_declared=False)
     assert found == [split(item) for item in expected.split()]
+
+
+@pytest.mark.parametrize(
+    ("key", "component"),
+    [
+        ("web.storage.resources.limits.memory", "web.storage"),
+        ("web.storage.resources.requests.storage", "web"),
+        ("web.resources.limits.memory", "web"),
+        ("web.memory.limit", "web"),
+        ("web.persistence.size", "web"),
+    ],
+)
+def test_name_of_a_resource_is_a_component_only_above_a_containers_resources(key, component):
+    assert get_component(split(key)) == component.split(".")

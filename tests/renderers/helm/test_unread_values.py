@@ -821,3 +821,38 @@ def test_no_key_below_another_candidate_is_suggested():
     assert list_destinations([key], key[:1], effective) == [right]
     misplaced = ("pullPolicy", *key)
     assert effective[1] not in suggest_keys(misplaced, misplaced, effective, is_declared=False)
+
+
+def test_entries_of_a_list_name_their_releases(repository):
+    repository.write(chart() | {"a.yaml": FLUX_SOURCE})
+    names = "mail", "queue", "search"
+    for name in names:
+        repository.write({f"{name}.yaml": helm_release(nest("values:", MISPLACED), name)})
+    output = CliRunner().invoke(cli, ["check", str(repository.root), "--select=QOS711"]).stdout
+    entries = re.findall(r"`resources` for (.*?); did you mean", " ".join(output.split()))
+    assert entries == [f"release {name}" for name in names]
+
+
+def test_single_finding_names_its_release_once(repository):
+    release = helm_release(nest("values:", MISPLACED), "mail")
+    repository.write(chart() | {"a.yaml": FLUX_SOURCE, "b.yaml": release})
+    output = CliRunner().invoke(cli, ["check", str(repository.root), "--select=QOS711"]).stdout
+    assert "`resources` has no effect on release mail;" in output
+    assert output.count("release mail") == 1
+
+
+@pytest.mark.parametrize(("field", "count"), [("", 1), ("{{ $spec.priorityClassName }}", 0)])
+def test_priority_that_a_helper_gets_in_a_list(repository, check, field, count):
+    helper = POD.replace("{{ .Values.server.priorityClassName }}", field)
+    helper = helper.replace(".Values.server", "$spec").replace(".Release.Name", "$name")
+    template = (
+        '{{ define "pod" }}{{ $name := first . }}{{ $spec := index . 1 }}\n---\n'
+        + helper.replace("-{{ .Chart.Name }}", "")
+        + "{{ end }}{{ range $name, $spec := .Values.proxies }}"
+        + '{{ include "pod" (list $name $spec) }}{{ end }}'
+    )
+    repository.write(chart(template=template, values=f"proxies: {{{DEFAULTS}}}"))
+    repository.write({"web/values-prod.yaml": "proxies: {server: {priorityClassName: high}}"})
+    messages = list_messages(check())
+    assert len(messages) == count
+    assert all(text.startswith("`proxies.server.priorityClassName` has no") for text in messages)

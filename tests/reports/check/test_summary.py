@@ -34,7 +34,8 @@ def test_clean_run_is_two_lines(repository):
     assert render(report, verbosity=-1) == render(report, "concise") == ""
 
 
-def test_assumptions_are_hidden_unless_verbose(repository):
+def test_assumptions_are_hidden_unless_verbose(repository, monkeypatch):
+    monkeypatch.chdir(repository.root)  # From a Git repository, a file elsewhere gets a note.
     report = repository.write({"a/pod.yaml": POD, "a/b.yaml": ""}).check("a/pod.yaml")
     assert render(report).splitlines()[1:] == ["No findings. Add -v for details."]
     assert report.notices[0].message in render(report, verbosity=1)

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from tests.scenarios.builders import DIFF_CONFIG, make_limit_range
+from tests.scenarios.diff.builders import CLASS
 
 PLAIN = """
     apiVersion: apps/v1
@@ -351,3 +352,32 @@ def test_pod_whose_class_was_unknown_is_no_improvement(history):
     history.commit({"api.yaml": API.replace(labels, labels + "sidecar.istio.io/inject: 'true', ")})
     history.commit({"limits.yaml": make_limit_range("caps", "shop", "defaultRequest: {cpu: 1}")})
     assert [finding["severity"] for finding in list_indirect_changes(history)] == ["warning"]
+
+
+def name_class(workload):
+    return workload.replace("containers:", "priorityClassName: high\n          containers:")
+
+
+def test_new_class_that_the_change_gives_to_its_pods_is_no_indirect_change(history):
+    history.commit({"api.yaml": API, "web.yaml": WEB})
+    history.commit({"class.yaml": CLASS, "api.yaml": name_class(API)})
+    assert list_indirect_changes(history) == []
+
+
+@pytest.mark.parametrize(
+    ("before", "priority_class"),
+    [
+        pytest.param({"web.yaml": WEB}, CLASS + "globalDefault: true\n", id="new default"),
+        pytest.param({"web.yaml": name_class(WEB)}, CLASS, id="another pod names it already"),
+        pytest.param(
+            {"class.yaml": CLASS, "web.yaml": name_class(WEB)},
+            CLASS.replace("9", "5"),
+            id="edited class",
+        ),
+    ],
+)
+def test_class_that_reaches_another_pod_is_an_indirect_change(history, before, priority_class):
+    history.commit({"api.yaml": API} | before)
+    history.commit({"class.yaml": priority_class, "api.yaml": name_class(API)})
+    [finding] = list_indirect_changes(history)
+    assert "PriorityClass high" in finding["message"]

@@ -245,3 +245,38 @@ def test_a_scaler_of_a_namesake_does_not_start_a_suspended_job(history):
 def test_a_limit_range_fails_a_workload_without_replicas(history):
     history.commit({"api.yaml": WORKLOAD % 0, "limits.yaml": builders.limit_range("1Mi")})
     assert history.status("check") == 1
+
+
+@pytest.mark.parametrize("replicas", [3, 9])
+def test_second_definition_does_not_switch_off_the_quota(history, replicas):
+    leftover = {"rendered/api.yaml": WORKLOAD % replicas}
+    assert list_severities(history, FULL, EXCEEDED | leftover) == ["error"]
+    [finding] = check(history, "--select=QOS803")[1]["findings"]
+    assert "1536Mi" in finding["message"]
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        pytest.param({"copy.yaml": WORKLOAD % 2}, id="equal copies are not added up"),
+        pytest.param({"copy.yaml": WORKLOAD % 9}, id="the smaller one fits"),
+        pytest.param(
+            {
+                "quota.yaml": QUOTA + "  scopes: [NotBestEffort]\n",
+                "api.yaml": WORKLOAD % 3,
+                "copy.yaml": (WORKLOAD % 3).replace("limits: {memory: 512Mi}", ""),
+            },
+            id="one is outside the scopes of the quota",
+        ),
+        pytest.param(
+            {
+                "quota.yaml": QUOTA + "    limits.cpu: 1\n",
+                "api.yaml": (WORKLOAD % 3).replace("512Mi", "512Mi, cpu: 100m"),
+                "copy.yaml": (WORKLOAD % 1).replace("512Mi", "512Mi, cpu: 900m"),
+            },
+            id="neither is the smallest",
+        ),
+    ],
+)
+def test_definitions_of_which_one_fits_the_quota_pass(history, files):
+    assert list_severities(history, FULL, files) == []

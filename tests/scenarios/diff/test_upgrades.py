@@ -101,6 +101,16 @@ def test_summary_has_memory_limits_first_and_the_total_last(history, upgrade):
 
 
 @slow
+def test_authors_of_a_chart_are_not_told_to_override_it(upgrade):
+    before = chart("1.0.0", release_workload("server", {"db": SIZED}))
+    after = chart("2.0.0", release_workload("server", {"db": {"limits": {"memory": "2Gi"}}}))
+
+    [finding] = upgrade(before, after, "--select=QOS005")
+
+    assert finding["help"] == "Check that the new requests and limits suit your workloads."
+
+
+@slow
 def test_memory_limits_are_never_cut_off(history, upgrade):
     def build(version, resources):
         return chart(version, *(release_workload(f"w{n}", {"app": resources}) for n in range(25)))

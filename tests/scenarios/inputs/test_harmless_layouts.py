@@ -39,6 +39,44 @@ def test_syntax_error_in_use_fails(repository, files, paths):
     assert list_rules(repository.write(SCAFFOLD | files), *paths) == ["QOS901"]
 
 
+SETTINGS = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: mail}\ndata:\n%s\n"
+EXPRESSION = "  sender: {{ mail.sender }}"
+
+
+def build_mail_overlay(data):
+    return {"mail/kustomization.yaml": "resources: [a.yaml]", "mail/a.yaml": SETTINGS % data}
+
+
+@pytest.mark.parametrize("data", [EXPRESSION, "{% if mail %}\n  sender: a\n{% endif %}"])
+def test_overlay_with_a_template_is_only_listed(repository, data):
+    report = repository.write(build_mail_overlay(data) | OTHER).check()
+    assert report.findings == ()
+    assert [gap.file for gap in report.coverage.gaps] == ["mail/a.yaml"]
+    [finding] = repository.check("mail").findings
+    assert (finding.rule, finding.severity) == ("QOS901", Severity.ERROR)
+    assert finding.help.startswith("If this file is a template, fill it in")
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        build_mail_overlay("  sender: [a"),
+        build_mail_overlay(f"{EXPRESSION}\n  host: [a"),
+        build_mail_overlay('  sender: "{{ mail.sender }}"\n host: a'),
+        build_mail_overlay(EXPRESSION) | {"app.yaml": app("mail", "mail") + app("live", "live")},
+    ],
+    ids=["no template", "another mistake too", "quoted expression", "deployed"],
+)
+def test_broken_overlay_fails(repository, files):
+    assert list_rules(repository.write(files | OTHER)) == ["QOS901"]
+
+
+def test_change_that_makes_an_overlay_a_template_fails(history):
+    history.commit(build_mail_overlay('  sender: "{{ mail.sender }}"') | OTHER)
+    history.commit(build_mail_overlay(EXPRESSION))
+    assert history.status("check", "--since=HEAD~1") == 1
+
+
 WEB = {
     "web/Chart.yaml": METADATA,
     "web/values.yaml": "{replicas: 1, memory: 1Gi}",

@@ -155,6 +155,30 @@ def test_the_reloader_is_sized_in_the_operator(run, operator, advice):
     assert "operator.yaml:" in text
 
 
+def test_a_rejected_reloader_gets_the_flags_of_the_rejected_resource(run):
+    files = {
+        "a.yaml": make("Prometheus", "{resources: EQUAL}"),
+        "limits.yaml": make("LimitRange", "{limits: [{type: Container, min: {memory: 64Mi}}]}"),
+        "operator.yaml": make_prometheus_operator(),
+    }
+    [finding] = json.loads(run(files, "check", "-ojson", "--select=QOS203"))["findings"]
+    flags = re.findall(r"`(--[^`]*)`", finding["help"])
+    assert flags == ["--config-reloader-memory-request", "--config-reloader-memory-limit"]
+
+    files["operator.yaml"] = make_prometheus_operator(*(f"{flag}=64Mi" for flag in flags))
+    assert json.loads(run(files, "check", "-ojson", "--select=QOS203"))["findings"] == []
+
+
+def test_a_rejected_sidecar_with_a_resources_block_gets_that_block(run):
+    store = STORE.replace(
+        "configuration: {}", "instanceSidecarConfiguration: {resources: {limits: {memory: 32Mi}}}"
+    )
+    limits = make("LimitRange", "{limits: [{type: Container, min: {memory: 64Mi}}]}")
+    files = {"db.yaml": DATABASE, "store.yaml": store, "limits.yaml": limits}
+    [finding] = json.loads(run(files, "check", "-ojson", "--select=QOS203"))["findings"]
+    assert f"make the change in {STORE_FIELD}." in finding["help"]
+
+
 def test_an_operator_outside_the_repository_is_named(run):
     files = {"a.yaml": make("Prometheus", "{resources: EQUAL}")}
     files["top.txt"] = format_usage("prometheus-a-0 config-reloader")

@@ -110,8 +110,8 @@ ROWS = {
     "Makes the replicas of a namespace exceed its quota": in_each_layout(
         "quota", "QOS803", LARGER, other=QUOTA
     ),
-    "Puts a request or limit where nothing reads it, as with a misspelled, repeated or wrongly "
-    "indented key": {
+    "Puts a CPU or memory request or limit where nothing reads it, as with a misspelled, repeated "
+    "or wrongly indented key": {
         **in_each_layout("misspelled", "QOS710", SIZED.replace("limits", "limit")),
         **in_each_layout("repeated", "QOS710", SIZED.replace("limits", "requests")),
         **in_each_layout("indented", "QOS71[01]", SIZED.replace("  limits", "limits")),

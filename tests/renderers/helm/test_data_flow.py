@@ -138,6 +138,7 @@ def test_equal_nested_mappings_are_compared_quickly():
         ("resources", "db.resources web.resources", "db.resources web.resources"),
         ("resources", "a.storage.resources a.controller.resources", "a.controller.resources"),
         ("storage.resources", "a.storage.resources a.controller.resources", "a.storage.resources"),
+        ("a.storage.resource", "a.storage.resources a.controller.resources", "a.storage.resources"),
         ("global.resources", "db.resources server.resources", "server.resources"),
         ("sub.web.resources", "sub.db.resources sub.cache.resources", ""),
         ("sever.resources", "db.resources server.resources", "server.resources"),
@@ -165,11 +166,12 @@ def test_suggestions(name, effective, expected):
     ("key", "component"),
     [
         ("web.storage.resources.limits.memory", "web.storage"),
+        ("web.storage.limits.memory", "web.storage"),
         ("web.storage.resources.requests.storage", "web"),
         ("web.resources.limits.memory", "web"),
         ("web.memory.limit", "web"),
         ("web.persistence.size", "web"),
     ],
 )
-def test_name_of_a_resource_is_a_component_only_above_a_containers_resources(key, component):
+def test_name_of_a_resource_is_a_component_only_above_a_containers_amounts(key, component):
     assert get_component(split(key)) == component.split(".")

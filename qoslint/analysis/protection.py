@@ -43,9 +43,9 @@ from qoslint.eviction.generic_node import build_generic_kubelet
 from qoslint.eviction.groups import EvictionGroup, classify_candidate, is_group_uncertain
 from qoslint.eviction.population import (
     NodePod,
+    Population,
     PopulationKind,
     build_population,
-    create_population,
     explain_cannot_host,
 )
 from qoslint.eviction.usage import CandidateSet, EvictionCandidate, compute_max_memory
@@ -244,7 +244,7 @@ class _Subject:
         return self.build_candidates([self.member])
 
     def build_candidates(self, members: Sequence[NodePod]) -> CandidateSet:
-        population = create_population(PopulationKind.POSSIBLE, members, (), self.kubelet)
+        population = Population(PopulationKind.POSSIBLE, members, (), self.kubelet)
         return build_candidate_set(population, self.kubelet, self.signal, self.measured, ())
 
     def admit(self, edits: Sequence[TemplateEdit]) -> EvaluatedWorkload:

@@ -12,7 +12,6 @@ from qoslint.cluster.manifests.workloads import FINISHED, SUPERSEDED
 from qoslint.cluster.nodes.fit import (
     RequestExcess,
     Requests,
-    compute_requests,
     find_excesses,
     format_resource_nanos,
     select_fitting,
@@ -135,9 +134,8 @@ def find_unschedulable(cluster: EvaluatedCluster) -> Iterator[UnschedulableWorkl
         pod = evaluation.effective.pod
         if pod.node_name or pod.static or pod.mirror:
             continue
-        requests = compute_requests(pod, evaluation.features)
         for evaluated in workloads:
-            result = _check_nodes(NodePod(evaluated, evaluation), requests, nodes)
+            result = _check_nodes(NodePod(evaluated, evaluation), evaluation.requests, nodes)
             if (
                 result
                 and (result.shortages or _needs_node(evaluated, cluster))

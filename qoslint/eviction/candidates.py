@@ -59,6 +59,7 @@ def build_candidate_set(
         allowed, measurement = UsageRange(0, 0), None
         if is_running:
             allowed = compute_usage_range(member.pod, signal, caps, kubelet.features)
+        if is_running and measured.pods:
             owner = build_pod_owner(member.evaluated)
             measurement = measured.for_replica(owner, member.name).pods.get((owner, resource))
 
@@ -74,7 +75,9 @@ def build_candidate_set(
             baselines.append(usage.hi)
         else:
             # An autoscaler's minimum says nothing about usage, but the written request does.
-            written = build_candidate(member.pod, usage, signal, kubelet.features)
+            written = candidate
+            if member.evaluated.scaled:
+                written = build_candidate(member.pod, usage, signal, kubelet.features)
             baselines += get_usages_at_requests([written], signal)
         if index in leaking:
             usage = UsageRange(usage.lo, allowed.hi)

@@ -31,7 +31,6 @@ from qoslint.eviction.population import (
     Population,
     PopulationKind,
     build_population,
-    create_population,
 )
 from qoslint.usage.measurements import ClusterMeasurements, NodeSample
 
@@ -54,9 +53,9 @@ def observe_population(
         return _build_sampled_population(cluster, kubelet, declared, measured, sample)
     members: list[NodePod] = []
     for replicas in group_by(declared.members, lambda member: member.evaluated).values():
-        measured_replicas = _name_measured_replicas(replicas, measured)
+        measured_replicas = _name_measured_replicas(replicas, measured) if measured.usages else []
         members += measured_replicas or _mark_crashed_replicas(replicas, cluster)
-    return create_population(declared.kind, members, declared.excluded, kubelet)
+    return Population(declared.kind, members, declared.excluded, kubelet)
 
 
 def list_running_hooks(
@@ -114,7 +113,7 @@ def _build_sampled_population(
         if not pods:
             absent = f"it has no pod in the stats summary of {truncate_label(sample.name)}"
             excluded.append(exclusions.get(evaluated, ExcludedWorkload(evaluated, absent)))
-    return create_population(PopulationKind.MEASURED, members, excluded, kubelet)
+    return Population(PopulationKind.MEASURED, members, excluded, kubelet)
 
 
 def _list_sampled_pods(

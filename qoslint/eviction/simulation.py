@@ -43,7 +43,6 @@ from qoslint.eviction.population import (
     NodePod,
     Population,
     build_population,
-    create_population,
     select_fitting_members,
 )
 from qoslint.eviction.timing import Alternative, explore_timings
@@ -441,7 +440,7 @@ def _select_population(
             members.append(member)
         else:
             excluded.append(ExcludedWorkload(member.evaluated, "the node has no room left for it"))
-    return create_population(eligible.kind, members, excluded, kubelet)
+    return Population(eligible.kind, members, excluded, kubelet)
 
 
 def _compute_room_for_pods(kubelet: Kubelet, machine: SimulatedNode) -> int:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from operator import itemgetter
 from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EffectivePod
 from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import locate_defaults
+from qoslint.cluster.nodes.fit import Requests, compute_requests
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.findings import RelatedField
 from qoslint.core.grouping import group_by
@@ -46,7 +47,7 @@ class ContainerOomScore(NamedTuple):
     score: int
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(frozen=True, eq=False)
 class PodEvaluation:
     """The QoS class and OOM scores of a pod that is, or may be, admitted.
 
@@ -74,6 +75,11 @@ class PodEvaluation:
     def features(self) -> Features:
         """The API server's version and feature gates."""
         return self.effective.namespace_scope.scope.features
+
+    @cached_property
+    def requests(self) -> Requests:
+        """The requests that the scheduler checks, which are the same on every node."""
+        return compute_requests(self.effective.pod, self.features)
 
     @property
     def uses_pod_level_resources(self) -> bool:
@@ -109,8 +115,10 @@ class PodEvaluation:
 
     def find_highest_score(self, kubelet: Kubelet) -> int | None:
         """Return the highest score of the running containers; None on Windows or a generic node."""
-        scores = (item.score for item in self.iter_running_scores() if item.kubelet is kubelet)
-        return max(scores, default=None)
+        by_node = zip(self.kubelets, self.scores, strict=True)
+        scores = next((own for item, own in by_node if item is kubelet), ())
+        pairs = zip(scores, self.effective.pod.containers_with_paths(), strict=False)
+        return max((n for n, (_, item) in pairs if item.type != ContainerType.INIT), default=None)
 
     @property
     def is_demoted_by_init(self) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from functools import cached_property
 from itertools import chain
 from typing import NamedTuple
 
@@ -50,7 +51,7 @@ _FIELDS_BY_STEP: Mapping[str, tuple[str, ...]] = {
 """The fields that each kubelet startup step reads, the most likely culprit first."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Kubelet:
     """A node profile with its kubelet's feature gates, configuration and resources."""
 
@@ -81,7 +82,7 @@ class Kubelet:
         reserved = compute_uncertain_reservation(self.node, self.configuration.kube_reserved)
         return self.node.max_memory_bytes - self.node.memory_bytes + reserved
 
-    @property
+    @cached_property
     def max_allocatable(self) -> ResourceList:
         """An upper bound on the allocatable resources of the profile's nodes.
 

@@ -28,7 +28,6 @@ from qoslint.eviction.population import (
     NodePod,
     Population,
     build_population,
-    create_population,
     get_allocatable,
     select_fitting_members,
 )
@@ -302,7 +301,7 @@ def _serialize_node(
     observed = observe_population(cluster, kubelet, measured)
     # The explorer ranks by usage, which only a running pod has.
     running = [member for member in observed.members if member.has_stats]
-    population = create_population(observed.kind, running, observed.excluded, kubelet)
+    population = Population(observed.kind, running, observed.excluded, kubelet)
     assumptions = []
     if stopped := len(observed.members) - len(running):
         assumptions.append(

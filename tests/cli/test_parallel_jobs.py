@@ -231,7 +231,8 @@ def test_jobs_divide_the_renders(repository, qoslint, tmp_path_factory, layout, 
         cache = tmp_path_factory.mktemp(name)
         assert list_renders(cache, "check", "--cluster", name) == [*shared, f"overlays/{name}"]
         shutil.copytree(cache, merged, dirs_exist_ok=True)
-    assert list_renders(merged, "check", "--cluster=standalone") == ["chart"]
+    # QOS216 points at the LimitRange of prod, and finding that line builds the overlay again.
+    assert list_renders(merged, "check", "--cluster=standalone") == ["chart", "overlays/prod"]
 
 
 @pytest.mark.parametrize("name", ["dev", "renamed"])

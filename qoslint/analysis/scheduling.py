@@ -7,8 +7,7 @@ from operator import attrgetter
 from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
-from qoslint.cluster.admission.effective_pod import EvaluatedWorkload, explain_unknown_rank
-from qoslint.cluster.manifests.workloads import FINISHED, SUPERSEDED
+from qoslint.cluster.admission.effective_pod import explain_unknown_rank
 from qoslint.cluster.nodes.fit import (
     RequestExcess,
     Requests,
@@ -25,6 +24,7 @@ from qoslint.eviction.population import (
     filter_uniquely_defined,
     get_allocatable,
     get_exclusion_reason,
+    needs_declared_node,
 )
 from qoslint.eviction.preemption import can_preempt
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, Pod
@@ -136,24 +136,11 @@ def find_unschedulable(cluster: EvaluatedCluster) -> Iterator[UnschedulableWorkl
             continue
         for evaluated in workloads:
             result = _check_nodes(NodePod(evaluated, evaluation), evaluation.requests, nodes)
-            if (
-                result
-                and (result.shortages or _needs_node(evaluated, cluster))
-                and not explain_unknown_rank(evaluated)
-            ):
+            if result is None or explain_unknown_rank(evaluated):
+                continue
+            must_match = cluster.cluster.is_environment and needs_declared_node(evaluated, cluster)
+            if result.shortages or must_match:
                 yield result
-
-
-def _needs_node(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> bool:
-    """Return whether the workload must fit on one of the declared node profiles."""
-    return (
-        cluster.cluster.is_environment
-        and evaluated.workload.object.kind != DAEMON_SET
-        and evaluated.workload.replicas != 0
-        and {FINISHED, SUPERSEDED}.isdisjoint(evaluated.workload.tags)
-        # A profile that lists its pods describes only part of the cluster.
-        and not any(kubelet.node.pods for kubelet in cluster.kubelets)
-    )
 
 
 def _iter_node_loads(cluster: EvaluatedCluster) -> Iterator[_NodeLoad]:

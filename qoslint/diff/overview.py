@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import TypeAlias
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -60,14 +60,11 @@ def iter_rescaled_workloads(
 
 def list_pod_changes(changes: Sequence[WorkloadChange]) -> tuple[PodChange, ...]:
     """Describe each change, the most harmful first. Equal ones in several clusters are joined."""
-    clusters: dict[tuple[str, tuple[str, ...], tuple[str, ...]], list[str]] = defaultdict(list)
-    for change in sorted(changes, key=_rank_harm):
-        before, after = _describe_sides(change)
-        clusters[change.subject.label, before, after].append(change.subject.cluster)
-    return tuple(
-        PodChange(label, tuple(dict.fromkeys(names)), before, after)
-        for (label, before, after), names in clusters.items()
-    )
+    pods = []
+    for pod, equal in group_by(sorted(changes, key=_rank_harm), _describe_change).items():
+        clusters = dict.fromkeys(change.subject.cluster for change in equal)
+        pods.append(replace(pod, clusters=tuple(clusters)))
+    return tuple(pods)
 
 
 def sum_by_cluster(changes: Sequence[WorkloadChange]) -> dict[str, str]:
@@ -91,8 +88,8 @@ def _rank_harm(change: WorkloadChange) -> int:
     return 3 if before and after else 4
 
 
-def _describe_sides(change: WorkloadChange) -> tuple[tuple[str, ...], tuple[str, ...]]:
-    """Return the status and the differing values of the old pod, and of the new one."""
+def _describe_change(change: WorkloadChange) -> PodChange:
+    """Return the status and the differing values of the old and the new pod, without clusters."""
     old, new = _collect_both_sides(change)
     keys = [key for key in dict.fromkeys((*new, *old)) if old.get(key) != new.get(key)]
     if not keys and not change.has_rejected_or_unknown_pod:
@@ -116,7 +113,14 @@ def _describe_sides(change: WorkloadChange) -> tuple[tuple[str, ...], tuple[str,
         sides.append(lines)
     if change.exposure:
         sides[1].append(_EXPOSURE_PHRASES[change.exposure])
-    return tuple(sides[0]), tuple(sides[1])
+    return PodChange(
+        label=change.subject.label,
+        clusters=(),
+        before=tuple(sides[0]),
+        after=tuple(sides[1]),
+        has_rank=any(key.field == RANK for key in keys),
+        has_score=any(key.field == SCORE for key in keys),
+    )
 
 
 def _collect_both_sides(change: WorkloadChange) -> tuple[_Values, _Values]:

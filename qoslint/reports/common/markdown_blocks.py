@@ -53,8 +53,6 @@ def _convert(block: Cell | Table) -> Iterator[str]:
                 # Markdown has no spanning cells, and the first column is usually narrow.
                 yield f"| | **{escape_cell(block.headings[index])}** |"
             yield _format_row(row)
-            if index in block.details:
-                yield f"| | {escape_cell(block.details[index])} |"
     elif isinstance(block, Text) and block.style == "strong":
         yield f"### {escape_cell(block)}"
     elif marker := _MARKER.match(str(block)):

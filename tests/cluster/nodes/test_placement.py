@@ -35,7 +35,7 @@ def test_unconstrained_pod_matches_any_node():
         ),
         (
             make_affinity_pod(("zone", "In", ("b",))),
-            "its required node affinity does not match the node's labels",
+            "its required node affinity for zone does not match the node's labels",
         ),
     ],
 )
@@ -67,7 +67,23 @@ def test_node_name_requirement_is_assumed_to_match(pod):
 
 def test_other_requirements_apply_with_node_name():
     pod = make_affinity_pod((HOSTNAME_LABEL, "In", ("node-7",)), ("zone", "In", ("b",)))
-    assert explain_node_mismatch(make_profile(labels={"zone": "a"}), pod, "Deployment") is not None
+    assert explain_node_mismatch(make_profile(labels={"zone": "a"}), pod, "Deployment") == (
+        "its required node affinity for zone does not match the node's labels"
+    )
+
+
+def test_affinity_mismatch_names_each_key_once():
+    pod = make_affinity_pod(("tier", "Exists", ()), ("gpu", "Exists", ()), ("tier", "In", ("db",)))
+    assert explain_node_mismatch(make_profile(), pod, "Deployment") == (
+        "its required node affinity for tier and gpu does not match the node's labels"
+    )
+    assert explain_node_mismatch(make_profile(labels={"tier": "db", "gpu": "a"}), pod, "") is None
+
+
+def test_affinity_mismatch_names_no_key_for_an_empty_term():
+    assert explain_node_mismatch(make_profile(), make_affinity_pod(), "Deployment") == (
+        "its required node affinity does not match the node's labels"
+    )
 
 
 def test_declared_hostname_is_compared():

@@ -55,6 +55,15 @@ PODS = stateless("mailer", "256Mi", "1Gi") | stateless("web", "512Mi", "1Gi") | 
 SHOP = {CONFIG: f"nodes: [{NODE}]\n"} | PODS
 HIGH = {"classes.yaml": CLASS % ("high", 1000)}
 K3S = {CONFIG: "nodes: [k3s/4cpu-8gi]\n"}
+VOLUMES = "[{name: settings, configMap: {name: ledger}}]"
+POOL = {"nodeSelector": "{pool: data}"}
+FLUX = (
+    "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\n"
+    "metadata: {name: apps, namespace: flux-system}\n"
+    "spec: {path: ./apps, sourceRef: {kind: GitRepository, name: flux-system}}\n"
+)
+GITOPS = {CONFIG: SHOP[CONFIG], "flux/apps.yaml": FLUX}
+"""Flux deploys only `apps` to its one cluster."""
 MOVE = "On node general, StatefulSet shop/ledger moves from rank 3 to 1 of 3"
 
 
@@ -66,6 +75,20 @@ def run_words(history, *arguments):
 
 def summarize(history, files, *arguments):
     return run_words(history.commit(files), "check", *arguments)
+
+
+def list_summary_lines(history, files):
+    """Return the lines of the order that follow its heading."""
+    output = history.commit(files).run("check").stdout
+    return output.partition("uses its limit:\n")[2].partition("\n\n")[0].splitlines()
+
+
+def share_ledger(*environments):
+    """Return a ledger without an environment, and environments with a pod that goes before it."""
+    files = {CONFIG: SHOP[CONFIG]} | under("platform", ledger())
+    for name in environments:
+        files |= under(f"envs/{name}", stateless("web", "512Mi", "1Gi"))
+    return files
 
 
 def list_findings(history, base, head, *deleted):
@@ -84,66 +107,135 @@ class TestSummary:
     def test_names_the_first_and_the_first_stateful_workload(self, history):
         container = format_container(format_memory("64Mi"))
         job = {"job.yaml": format_pod("import", container, restartPolicy="Never")}
-        assert (
-            "if every pod uses its limit: NODE EVICTED FIRST FIRST STATEFUL (RANK) "
-            "general shop/mailer shop/ledger (4 of 4) 4 pods"
-        ) in summarize(history, SHOP | job)
+        assert list_summary_lines(history, SHOP | job) == [
+            "Node general",
+            "  - Evicted first: shop/mailer",
+            "  - First stateful (rank 4 of 4): shop/ledger",
+        ]
+
+    def test_has_no_line_about_stateful_pods_if_there_are_none(self, history):
+        files = {CONFIG: SHOP[CONFIG]} | stateless("web", "512Mi", "1Gi")
+        assert list_summary_lines(history, files) == ["Node general", "  - Evicted first: shop/web"]
 
     @pytest.mark.parametrize("arguments", [["--quiet"], ["--since", "HEAD"], ["-qo", "markdown"]])
     def test_is_left_out(self, history, arguments):
-        assert "EVICTED FIRST" not in summarize(history, SHOP, *arguments)
+        assert "Eviction order" not in summarize(history, SHOP, *arguments)
 
     def test_needs_a_declared_node(self, history):
-        assert "EVICTED FIRST" not in summarize(history, PODS)
+        assert "Eviction order" not in summarize(history, PODS)
         assert check(history)[1]["evictionOrder"] == []
         assert "properties" not in json.loads(history.run("check", "-o", "sarif").stdout)["runs"][0]
-        assert "EVICTED FIRST" in run_words(history, "check", "--node", "eks/m6i.large")
+        assert "Eviction order" in run_words(history, "check", "--node", "eks/m6i.large")
 
     def test_covers_the_whole_node_whatever_is_selected(self, history):
         overlay = {"mailer/kustomization.yaml": "resources: [mailer.yaml]"}
         files = {CONFIG: SHOP[CONFIG]} | ledger() | overlay
         files |= under("mailer", stateless("mailer", "256Mi", "1Gi"))
         text = summarize(history, files, "ledger.yaml", "--select", "QOS701")
-        assert "general shop/mailer shop/ledger (2 of 2)" in text
+        assert "Evicted first: shop/mailer - First stateful (rank 2 of 2): shop/ledger" in text
 
-    def test_counts_a_tie(self, history):
+    def test_names_up_to_three_workloads_of_a_tie(self, history):
         files = SHOP | stateless("web", "1Gi", None) | ledger(limit=None)
         files |= stateless("queue", "64Mi", None, kind="StatefulSet")
-        assert "3 workloads tie shop/ledger and 1 more (1 of 4)" in summarize(history, files)
+        assert list_summary_lines(history, files)[1:] == [
+            "  - Evicted first: shop/ledger, shop/web and shop/queue (a tie)",
+            "  - First stateful (rank 1 of 4): shop/ledger and shop/queue",
+        ]
+
+    def test_counts_a_larger_tie(self, history):
+        files = dict(SHOP)
+        for name in "abcd":
+            files |= stateless(name, "64Mi", None, kind="StatefulSet")
+        assert list_summary_lines(history, files)[1:] == [
+            "  - Evicted first: 4 workloads tie",
+            "  - First stateful (rank 1 of 7): shop/a, shop/b, shop/c and 1 more",
+        ]
+
+    def test_workload_with_two_definitions_does_not_tie_with_itself(self, history):
+        files = SHOP | ledger(limit="4Gi") | under("rendered", ledger(limit="4Gi"))
+        assert list_summary_lines(history, files)[1:] == [
+            "  - Evicted first: shop/ledger",
+            "  - First stateful (rank 1 of 4): shop/ledger",
+        ]
+
+    @pytest.mark.parametrize(
+        ("old", "new", "names"),
+        [
+            ("shop", "bank", "bank/ledger and shop/ledger"),
+            ("StatefulSet", "Deployment", "shop/ledger"),
+        ],
+        ids=["namespace", "kind"],
+    )
+    def test_other_workload_of_the_same_name_ties(self, history, old, new, names):
+        files = SHOP | ledger(limit="4Gi")
+        files["other.yaml"] = files["ledger.yaml"].replace(old, new)
+        assert list_summary_lines(history, files)[1] == f"  - Evicted first: {names} (a tie)"
 
     def test_says_that_a_named_pod_is_within_its_request(self, history):
         text = summarize(history, SHOP | ledger(limit="2Gi"))
-        assert "(3 of 3) shop/ledger cannot exceed its memory request." in text
+        assert "(rank 3 of 3): shop/ledger - shop/ledger cannot exceed its memory request." in text
         assert "mailer cannot" not in text
 
-    def test_omits_a_total_that_critical_pods_put_below_the_rank(self, history):
-        files = SHOP | stateless("dns", "64Mi", "1Gi", **CRITICAL)
-        assert "shop/ledger (3 of 3) " in summarize(history, files)
-        assert "shop/ledger (4) shop/ledger cannot" in summarize(history, ledger(limit="2Gi"))
+    @pytest.mark.parametrize(("limit", "rank"), [("2304Mi", "3 of 4"), ("2Gi", "4 of 4")])
+    def test_rank_and_total_count_critical_pods_as_explain_does(self, history, limit, rank):
+        files = SHOP | stateless("dns", "64Mi", "1Gi", **CRITICAL) | ledger(limit=limit)
+        assert f"First stateful (rank {rank}): shop/ledger" in summarize(history, files)
+        assert f"Rank: {rank} on node" in run_words(history, "explain", "ledger")
+
+    def test_total_leaves_out_a_pod_that_the_node_cannot_run(self, history):
+        files = SHOP | stateless("dns", "64Mi", "1Gi", **CRITICAL, **POOL)
+        assert "First stateful (rank 3 of 3): shop/ledger" in summarize(history, files)
 
     def test_says_that_a_priority_is_unknown(self, history):
         text = summarize(history, SHOP | ledger(priorityClassName="elsewhere"))
         assert "The priority of shop/ledger is unknown, so the rank assumes 0." in text
 
-    def test_names_the_highest_score_without_a_threshold(self, history):
-        text = summarize(history, PODS | K3S)
-        assert re.search(r"only the OOM killer acts\. .* is 96\d, for shop/mailer\.", text)
-        assert "of 3" not in text
+    def test_names_no_pod_without_a_threshold(self, history):
+        title, *answer = list_summary_lines(history, PODS | K3S)
+        assert title == "Node k3s/4cpu-8gi"
+        assert " ".join(" ".join(answer).split()) == (
+            "- No memory threshold is set, so only the OOM killer acts. To see which containers "
+            "it kills, run `qoslint simulate --scenario peak` for this node."
+        )
+        assert history.run("simulate", "--scenario", "peak").exit_code == 0
+
+    def test_node_with_a_threshold_keeps_its_order_beside_one_without(self, history):
+        text = summarize(history, PODS | {CONFIG: f"nodes: [{NODE}, k3s/4cpu-8gi]"})
+        assert "Node general - Evicted first: shop/mailer" in text
+        assert "Node k3s/4cpu-8gi - No memory threshold" in text
+
+    def test_labels_a_node_as_the_table_of_clusters_does(self, history):
+        files = GITOPS | under("apps", ledger()) | under("spare", stateless("web", "1Gi", None))
+        text = summarize(history, files)
+        assert "Node general (your cluster) - Evicted first: shop/ledger" in text
+        assert "Node general (cluster unknown) - Evicted first: shop/web" in text
+        assert re.search(r"BESTEFFORT \(your cluster\) 0 1 0 \(cluster unknown\) 0 1 0", text)
+
+    def test_label_ignores_a_cluster_without_pods_as_the_table_does(self, history):
+        files = share_ledger("prod") | GITOPS | under("apps", HIGH)
+        text = summarize(history, files)
+        assert "Node general (no environment) - Evicted first: shop/ledger" in text
+        assert "(no environment) 0 1 0" in text
+
+    def test_only_cluster_needs_no_label(self, history):
+        assert list_summary_lines(history, GITOPS | under("apps", PODS))[0] == "Node general"
 
     def test_joins_equal_nodes_and_omits_empty_ones(self, history):
         tainted = NODE.replace("general", "gpu, taints: [{key: a, effect: NoSchedule}]")
         nodes = f"nodes: [{NODE}, {NODE.replace('general', 'spot')}, {tainted}]"
         text = summarize(history, SHOP | {CONFIG: nodes})
-        assert "(RANK) general and spot shop/mailer shop/ledger (3 of 3) 3 pods" in text
+        assert "Nodes general and spot - Evicted first: shop/mailer" in text
+        assert "gpu" not in text.partition("Eviction order")[2]
 
-    def test_shows_three_rows_with_production_first(self, history):
+    def test_shows_three_answers_with_production_first(self, history):
         names = "dev", "qa", "staging", "prod"
         files = declare_clusters(*names) | under("shared", ledger())
         for name in names:
             files |= under(name, stateless(f"{name}-web", "64Mi", "1Gi"))
         text = summarize(history, files)
-        assert re.findall(r"general in cluster (\w+) shop/\1-web", text) == ["prod", "dev", "qa"]
-        assert "To see the other nodes, run `qoslint rank`." in text
+        shown = re.findall(r"general in cluster (\w+) - Evicted first: shop/\1-web", text)
+        assert shown == ["prod", "dev", "qa"]
+        assert "To see the rest, run `qoslint rank`." in text
 
     @pytest.mark.parametrize(
         "other",
@@ -160,8 +252,13 @@ class TestSummary:
 
     def test_is_not_folded_in_the_job_summary(self, history):
         history.commit(SHOP | ledger(limit="2Gi"))
-        shown = history.run("check", "-o", "markdown").stdout.partition("<summary>Details")[0]
-        assert "| general | shop/mailer | shop/ledger (3 of 3) |\n| | shop/ledger cannot" in shown
+        shown = history.run("check", "-o", "markdown").stdout.partition("<details>")[0]
+        assert [line for line in shown.splitlines() if line][-4:] == [
+            "Node general",
+            "- Evicted first: shop/mailer",
+            "- First stateful (rank 3 of 3): shop/ledger",
+            "- shop/ledger cannot exceed its memory request.",
+        ]
 
     @pytest.mark.parametrize("name", ["text", "markdown", "json", "sarif"])
     def test_escapes_names(self, history, name):
@@ -170,6 +267,50 @@ class TestSummary:
         assert "mailer" in output
         assert "\u202e" not in (str(json.loads(output)) if "{" in output[:1] else output)
         assert name != "markdown" or "a|<b>" not in output.partition("<pre>")[0]
+
+
+class TestUnmatchedWorkloads:
+    FILES = GITOPS | under("apps", stateless("web", "512Mi", "1Gi"))
+
+    def test_are_named_where_no_finding_reports_them(self, history):
+        others = ledger(**POOL) | stateless("queue", "64Mi", "1Gi", kind="StatefulSet", **POOL)
+        text = summarize(history, self.FILES | under("spare", others))
+        assert "QOS801" not in text
+        assert "No declared node accepts shop/ledger and 1 more. `qoslint rank -v` says" in text
+        assert "ledger (its nodeSelector requires pool: data" in run_words(history, "rank", "-v")
+
+    def test_are_not_named_beside_a_finding(self, history):
+        text = summarize(history, self.FILES | under("apps", ledger(**POOL)))
+        assert "QOS801" in text
+        assert "No declared node" not in text
+
+    @pytest.mark.parametrize(
+        "other",
+        [
+            stateless("agent", "64Mi", "1Gi", kind="DaemonSet", **POOL),
+            stateless("import", "64Mi", "1Gi", kind="Job", restartPolicy="Never", **POOL),
+            ledger(replicas=0, **POOL),
+            ledger("64Gi", "64Gi"),
+        ],
+        ids=["DaemonSet", "Job", "no replicas", "too large"],
+    )
+    def test_do_not_include(self, history, other):
+        text = summarize(history, self.FILES | under("spare", other))
+        assert "Evicted first: shop/web" in text
+        assert "No declared node" not in text
+
+    def test_do_not_include_one_that_another_environment_ranks(self, history):
+        files = self.FILES | under("envs/dev", ledger(**POOL)) | under("envs/prod", ledger())
+        text = summarize(history, files)
+        assert "in environment prod - Evicted first: shop/ledger" in text
+        assert "No declared node" not in text
+
+    def test_are_not_named_in_a_change(self, history):
+        history.commit(self.FILES | under("spare", ledger(**POOL) | stateless("a", "1Gi", None)))
+        history.commit(under("spare", stateless("a", "2Gi", None)))
+        text = run_words(history, "check", "--since", "HEAD~1", "-o", "markdown")
+        assert "shop/a" in text
+        assert "No declared node" not in text
 
 
 def read_orders(history, *arguments):
@@ -191,7 +332,7 @@ class TestDocuments:
         init = f"[{format_container(format_memory('8Mi', '8Mi'), 'setup')}]"
         files = SHOP | ledger("2Gi", "2Gi", sidecar("1Gi", "1100Mi"), initContainers=init)
         [order] = read_orders(history.commit(files | stateless("dns", "64Mi", None, **CRITICAL)))
-        assert (order["node"], order["evictablePods"], order["totalWorkloads"]) == ("general", 3, 4)
+        assert (order["node"], order["totalPods"], order["totalWorkloads"]) == ("general", 4, 4)
         assert list_rows(order, "name", "rank", "qosClass", "priority", "oomScoreAdj") == [
             ("mailer", 1, "Burstable", 0, 969),
             ("web", 2, "Burstable", 0, 938),
@@ -199,8 +340,24 @@ class TestDocuments:
             ("dns", None, "Burstable", 2000000000, 993),
         ]
 
+    def test_pod_without_an_environment_has_its_score_in_each_environment(self, history):
+        orders = read_orders(history.commit(share_ledger("dev", "prod")))
+        scores = {item["cluster"]: dict(list_rows(item, "name", "oomScoreAdj")) for item in orders}
+        both = {"web": 938, "ledger": 750}
+        assert scores == {"default": {"ledger": 750}, "dev": both, "prod": both}
+        assert "2.2Gi 750 stateful" in run_words(history, "rank", "--cluster", "prod")
+
+    def test_each_node_gives_its_own_score_and_windows_none(self, history):
+        large = NODE.replace("general", "large").replace("8Gi", "16Gi")
+        windows = NODE.replace("general", "windows, os: windows")
+        history.commit(share_ledger("prod") | {CONFIG: f"nodes: [{NODE}, {large}, {windows}]"})
+        orders = read_orders(history, "--cluster", "prod")
+        scores = [dict(list_rows(order, "name", "oomScoreAdj"))["ledger"] for order in orders]
+        assert scores == [750, 875, None]
+
     def test_list_by_score_without_a_threshold(self, history):
         [order] = read_orders(history.commit(PODS | K3S | ledger(limit=None)))
+        assert order["totalPods"] is None
         assert list_rows(order, "name", "rank") == [
             ("mailer", None),
             ("web", None),
@@ -290,13 +447,66 @@ class TestMoves:
         )
         assert list_effects(history, base, ledger("2Gi", "4Gi", priorityClassName="other")) == []
 
-    def test_pod_without_an_environment_moves_in_the_environments(self, history):
-        base = {CONFIG: SHOP[CONFIG]} | under("platform", ledger())
-        for name in ("dev", "prod"):
-            base |= under(f"envs/{name}", stateless("web", "512Mi", "1Gi"))
+    def test_total_counts_critical_pods_in_both_revisions(self, history):
+        base = SHOP | ledger(limit="2Gi") | stateless("dns", "64Mi", "1Gi", **CRITICAL)
+        effects = list_effects(history, base, ledger(limit="4Gi"))
+        assert effects == ["eviction rank on general: 4 of 4 → 1 of 4"]
+
+
+class TestMoveOfSharedPod:
+    """The finding and the table choose alike among the environments that share the pod."""
+
+    def assert_move(self, history, base, node, before, total):
         [finding] = list_findings(history, base, under("platform", ledger(limit="4Gi")))
-        assert "general in environment prod, StatefulSet shop/ledger moves" in finding["message"]
-        assert "eviction rank on general in environment " in history.diff("HEAD~1")
+        assert finding["message"].endswith(
+            f"On node {node}, StatefulSet shop/ledger moves from rank {before} to 1 of {total}."
+        )
+        assert f"rank on {node}: {before} of {total} → 1 of {total}" in history.diff("HEAD~1")
+
+    def test_is_that_in_production(self, history):
+        base = share_ledger("dev", "prod") | under("envs/dev", stateless("a", "1Mi", "1Gi"))
+        base |= under("platform", stateless("agent", "1Mi", "1Gi"))
+        self.assert_move(history, base, "general in environment prod", 3, 3)
+
+    def test_is_otherwise_that_among_the_pods_without_an_environment(self, history):
+        base = share_ledger("test") | under("platform", stateless("agent", "1Mi", "1Gi"))
+        self.assert_move(history, base, "general", 2, 2)
+
+    def test_is_otherwise_the_largest(self, history):
+        base = share_ledger("dev", "test") | under("envs/test", stateless("a", "1Mi", "1Gi"))
+        self.assert_move(history, base, "general in environment test", 3, 3)
+
+
+class TestLegends:
+    RANK = "A lower rank is evicted first. The ranks assume that every pod uses its limit"
+    SCORE = "A container with a higher `oom_score_adj` is OOM-killed sooner."
+
+    def list_legends(self, history, base, head):
+        history.commit(base).commit(head)
+        comment = run_words(history, "check", "--since", "HEAD~1", "-o", "markdown")
+        assert "1 changed pod" in comment
+        return [legend for legend in (self.RANK, self.SCORE) if legend in comment]
+
+    @pytest.mark.parametrize(
+        ("head", "legends"),
+        [
+            (ledger(limit="4Gi"), [RANK]),
+            (ledger("3Gi", "3100Mi"), [SCORE]),
+            (ledger("3Gi", "6Gi"), [RANK, SCORE]),
+            (ledger(limit="2400Mi"), []),
+        ],
+    )
+    def test_explain_only_what_the_table_shows(self, history, head, legends):
+        assert self.list_legends(history, SHOP, head) == legends
+
+    def test_explain_a_score_that_only_the_node_changes(self, history):
+        base = {CONFIG: SHOP[CONFIG]} | ledger()
+        head = {CONFIG: SHOP[CONFIG].replace("8Gi", "16Gi")}
+        assert self.list_legends(history, base, head) == [self.SCORE]
+
+    def test_do_not_depend_on_names(self, history):
+        base = SHOP | {CONFIG: SHOP[CONFIG].replace("general", "oom_score_adj")}
+        assert self.list_legends(history, base, ledger(limit="4Gi")) == [self.RANK]
 
 
 class TestSentence:
@@ -337,10 +547,33 @@ class TestSentence:
             "On node general in cluster prod, StatefulSet shop/ledger moves from rank 3 to 1 of 4."
         )
 
-    def test_omits_a_total_below_the_former_rank(self, history):
+    def test_has_a_total_that_counts_critical_pods(self, history):
         base = SHOP | ledger(limit="2Gi") | stateless("dns", "64Mi", "1Gi", **CRITICAL)
         [finding] = list_findings(history, base, ledger(limit="4Gi"))
-        assert finding["message"].endswith("moves from rank 4 to 1.")
+        assert finding["message"].endswith("moves from rank 4 to 1 of 4.")
+
+
+class TestCauses:
+    @pytest.mark.parametrize(
+        ("limit", "claim"),
+        [("2Gi", "its memory request"), ("2304Mi", "its memory request by more")],
+    )
+    def test_do_not_include_a_volume(self, history, limit, claim):
+        head = ledger(limit="4Gi", volumes=VOLUMES)
+        [finding] = list_findings(history, SHOP | ledger(limit=limit), head)
+        assert re.fullmatch(
+            rf"StatefulSet shop/ledger can now exceed {claim}, so it can be evicted earlier\. "
+            rf"This is because the memory limit of container 'main' changed from {limit} to 4Gi "
+            rf"\(ledger\.yaml:\d+\)\. {MOVE}\.",
+            finding["message"],
+        )
+
+    def test_include_a_container_that_is_named_volumes(self, history):
+        def build(limit):
+            return ledger("2Gi", "2Gi", format_container(format_memory("1Gi", limit), "volumes"))
+
+        [finding] = list_findings(history, SHOP | build("1Gi"), build("4Gi"))
+        assert "the memory limit of container 'volumes' changed" in finding["message"]
 
 
 def write_snapshot(*usage):
@@ -389,8 +622,11 @@ class TestStatefulPod:
             in finding["message"]
         )
         assert "requests" in read_line(history, finding)
-        advice = f"To undo the edit, set the memory request of * back to 2Gi{steps}. Measured usage"
-        assert finding["help"].startswith(advice.replace("*", "container 'main'"))
+        assert finding["help"] == (
+            f"If the cut is a mistake, set the memory request of * back to 2Gi{steps}. If you "
+            "intend it, check that the lower request covers the peak. This warning ends once "
+            "`qoslint snapshot` shows that."
+        ).replace("*", "container 'main'")
         limit = before[1] if steps else after[1]
         assert list_findings(history, ledger(*before), ledger("2Gi", limit)) == []
 
@@ -402,6 +638,16 @@ class TestStatefulPod:
         base = SHOP | ledger("2Gi", "2304Mi", sidecar("64Mi", "128Mi"))
         [finding] = list_findings(history, base, ledger("1Gi", "2304Mi", sidecar("512Mi", limit)))
         assert re.findall(r"(\w+) of container 'exporter' back to (\w+)", finding["help"]) == steps
+
+    def test_cut_that_repairs_a_quota_is_not_told_to_be_undone(self, history):
+        quota = (
+            "apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: a, namespace: shop}\n"
+            "spec: {hard: {requests.memory: 2560Mi}}\n"
+        )
+        assert "QOS803" in summarize(history, SHOP | {"quota.yaml": quota})
+        [finding] = list_findings(history, {}, ledger("1Gi", "1100Mi"))
+        assert (finding["rule"], finding["severity"]) == ("QOS002", "warning")
+        assert re.match(r"If the cut is a mistake, .*\. If you intend it, check", finding["help"])
 
     @pytest.mark.parametrize(("request_", "count"), [("1640Mi", 1), ("1648Mi", 0)])
     def test_score_must_rise_by_fifty(self, history, request_, count):
@@ -451,13 +697,14 @@ class TestStatefulPod:
         )
         assert "oom_score_adj of container 'main'" in finding["message"]
 
-    def test_needs_an_edit_of_the_workload(self, history):
+    @pytest.mark.parametrize("volumes", ["[]", VOLUMES])
+    def test_needs_an_edit_of_the_workload_other_than_a_volume(self, history, volumes):
         limits = (
             "apiVersion: v1\nkind: LimitRange\nmetadata: {name: a, namespace: shop}\n"
             "spec: {limits: [{type: Container, default: {memory: %s}}]}\n"
         )
         history.commit(SHOP | ledger(limit=None) | {"limits.yaml": limits % "2304Mi"})
-        history.commit({"limits.yaml": limits % "4Gi"})
+        history.commit({"limits.yaml": limits % "4Gi"} | ledger(limit=None, volumes=volumes))
         assert "eviction rank on general: 3 of 3 → 1 of 3" in history.diff("HEAD~1")
         assert check(history, "--since", "HEAD~1", "--select", "QOS002")[1]["findings"] == []
 
@@ -503,7 +750,7 @@ def read_ranks(history):
         for row in rows:
             name = row["pod"].partition(" ")[0].rpartition("/")[2]
             first.setdefault(name, (row["position"], row["oomScoreAdj"]))
-        ranks[ranking["cluster"]] = list(first.items()), len(rows)
+        ranks[ranking["cluster"]] = list(first.items()), len(ranking["rows"])
     return ranks
 
 
@@ -518,10 +765,7 @@ def find_moves(name, before, after):
         is_ahead = new[name] < old[name] and followed and not follows
         is_back = new[name] > old[name] and follows and not followed
         if is_ahead or is_back:
-            ranks = (old[name], old_total), (new[name], new_total)
-            yield tuple(
-                f"{rank} of {total}" if rank <= total else str(rank) for rank, total in ranks
-            )
+            yield f"{old[name]} of {old_total}", f"{new[name]} of {new_total}"
 
 
 @pytest.mark.slow
@@ -563,7 +807,7 @@ def test_check_has_the_ranks_of_rank(monkeypatch, pods, edit, node_count):
                 for order in check(history, *arguments, cache)[1]["evictionOrder"]:
                     rows = list_rows(order, "name", "rank", "oomScoreAdj")
                     ranked = [(name, (rank, score)) for name, rank, score in rows if rank]
-                    ranks[order["cluster"]] = ranked, order["evictablePods"]
+                    ranks[order["cluster"]] = ranked, order["totalPods"]
                 assert ranks == {name: after[name] for name in clusters}
 
         expected = {

@@ -60,7 +60,7 @@ Injection by istio added (api.yaml:13)
     init container 'istio-init' added
     container 'istio-proxy' added
     container 'app' oom_score_adj on n16: -997 → 938
-    eviction: can now exceed its memory request, and is then evicted first
+    eviction: can now exceed its memory request, so it can be evicted earlier
     the rollout replaces the running pods
     in-place resize: not possible (Pod QOS Class may not change as a result of resizing)
 

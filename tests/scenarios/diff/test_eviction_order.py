@@ -7,7 +7,7 @@ import tempfile
 from pathlib import Path
 
 import pytest
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 from qoslint.core.schema import validate_json
@@ -729,7 +729,7 @@ SIZES = [("64Mi", "128Mi"), ("128Mi", "192Mi"), ("128Mi", "128Mi"), ("64Mi", Non
 SPECS = st.tuples(
     st.sampled_from(SIZES),
     st.sampled_from(["Deployment", "StatefulSet", "DaemonSet"]),
-    st.sampled_from(["low", "low", "high", "system-node-critical"]),
+    st.sampled_from(["low", "low", "high", "system-cluster-critical", "system-node-critical"]),
     st.integers(1, 3),
 )
 PLACES = st.sampled_from(["platform", "envs/dev", "envs/prod"])
@@ -754,6 +754,33 @@ def read_ranks(history):
     return ranks
 
 
+def compute_score(spec):
+    """Apply `GetContainerOOMScoreAdjust` of pkg/kubelet/qos/policy.go to a pod on `NODE`."""
+    (request, limit), _, priority_class, _ = spec
+    if priority_class == "system-node-critical":
+        return -997
+    if not (request or limit):
+        return 1000
+    return 1000 - 1000 * int(request.removesuffix("Mi")) // 8192
+
+
+def read_explained_rank(history, cluster, name):
+    """Return the rank and the total that `explain` prints, or None if it prints none."""
+    text = run_words(history, "explain", name, "--cluster", cluster)
+    match = re.search(r"Rank: (\d+) of (\d+) on node profile general", text)
+    return match and (int(match[1]), int(match[2]))
+
+
+def assert_numbers_are_right(history, pods):
+    """Compare the orders of a full check with the kubelet's formula, and with `explain`."""
+    specs = {f"w{number}": spec for number, (_, spec) in enumerate(pods)}
+    for order in check(history)[1]["evictionOrder"]:
+        for name, rank, score in list_rows(order, "name", "rank", "oomScoreAdj"):
+            assert score == compute_score(specs[name])
+            expected = rank and (rank, order["totalPods"])
+            assert read_explained_rank(history, order["cluster"], name) == expected
+
+
 def find_moves(name, before, after):
     """Apply the definition of a move to the tables of `rank`, and return the texts of `diff`."""
     (old, old_total), (new, new_total) = before, after
@@ -771,7 +798,16 @@ def find_moves(name, before, after):
 @pytest.mark.slow
 @settings(max_examples=20, derandomize=True, suppress_health_check=list(HealthCheck))
 @given(st.lists(st.tuples(PLACES, SPECS), min_size=3, max_size=8), SPECS, st.sampled_from([1, 3]))
-def test_check_has_the_ranks_of_rank(monkeypatch, pods, edit, node_count):
+@example(
+    pods=[
+        ("platform", (("64Mi", "128Mi"), "StatefulSet", "low", 2)),
+        ("platform", (("64Mi", None), "DaemonSet", "system-cluster-critical", 1)),
+        ("envs/prod", (("128Mi", "128Mi"), "Deployment", "high", 3)),
+    ],
+    edit=(("128Mi", "128Mi"), "StatefulSet", "high", 2),
+    node_count=1,
+).via("a shared pod, and a critical pod that goes before the evictable ones")
+def test_check_agrees_with_rank_explain_and_the_score_formula(monkeypatch, pods, edit, node_count):
     with tempfile.TemporaryDirectory() as directory, monkeypatch.context() as patch:
         root = Path(directory, "repository")
         root.mkdir()
@@ -788,6 +824,7 @@ def test_check_has_the_ranks_of_rank(monkeypatch, pods, edit, node_count):
             names = [name.rpartition("/")[2] for name in files if name.startswith(place)]
             files[f"{place}/kustomization.yaml"] = f"resources: [{', '.join(names)}]"
         before = read_ranks(history.commit(files))
+        assert_numbers_are_right(history, pods)
         place, (_, kind, *_) = pods[0]
         changed = write_pod(0, place, (edit[0], kind, *edit[2:]))
         after = read_ranks(history.commit(changed))

@@ -19,6 +19,7 @@ from qoslint.core.findings import (
     Location,
     NodeOrder,
     PodSummary,
+    RankedWorkload,
     RelatedLocation,
     Remark,
     Replacement,
@@ -180,6 +181,37 @@ class _RuleJson(TypedDict):
     tags: list[str]
 
 
+class _RankedWorkloadJson(TypedDict):
+    """A workload on a node, if every pod uses its memory limit."""
+
+    namespace: str
+    kind: str
+    name: str
+    rank: int | None
+    """That of its first replica. None for a critical pod, or without a memory threshold."""
+    qosClass: str
+    priority: int | None
+    """None if it is unknown. The rank then assumes 0."""
+    oomScoreAdj: int | None
+    """The highest score of its running containers. None on Windows."""
+    stateful: bool
+    job: bool
+    withinRequest: bool
+    """Whether it is certain that the pod cannot exceed its memory request."""
+
+
+class _NodeOrderJson(TypedDict):
+    """The eviction order of a declared node or, without a memory threshold, the order by score."""
+
+    cluster: str
+    node: str
+    totalPods: int | None
+    """The total in `rank 3 of 12`, with the critical pods. None without a memory threshold."""
+    totalWorkloads: int
+    workloads: list[_RankedWorkloadJson]
+    """A report in JSON or SARIF lists only the first 100."""
+
+
 class ReportDocument(TypedDict):
     """The output of `qoslint check --format json`."""
 
@@ -192,7 +224,7 @@ class ReportDocument(TypedDict):
     """Every effective pod, by cluster, namespace, kind and name."""
     clusters: list[_ClusterJson]
     """The clusters and variants that were checked, by name; empty for a check of a change."""
-    evictionOrder: list[NodeOrder]
+    evictionOrder: list[_NodeOrderJson]
     """One for each declared node. For a change, only in the clusters that it affects."""
     coverage: _CoverageJson
     """Counts of checked and unchecked input; files = read + skipped + notUnderstood."""
@@ -229,10 +261,35 @@ def build_report_document(report: Report) -> ReportDocument:
     return cast("ReportDocument", _escape_strings(raw))
 
 
-def serialize_orders(report: Report) -> list[NodeOrder]:
+def serialize_orders(report: Report) -> list[_NodeOrderJson]:
     """Return the first workloads of each declared node, with hidden characters escaped."""
-    orders = [{**item, "workloads": item["workloads"][:_MAX_RANKED]} for item in report.orders]
-    return cast("list[NodeOrder]", _escape_strings(orders))
+    orders = [_serialize_order(order) for order in report.orders]
+    return cast("list[_NodeOrderJson]", _escape_strings(orders))
+
+
+def _serialize_order(order: NodeOrder) -> _NodeOrderJson:
+    return {
+        "cluster": order.cluster,
+        "node": order.node,
+        "totalPods": order.total_pods if order.has_threshold else None,
+        "totalWorkloads": len(order.workloads),
+        "workloads": [_serialize_ranked_workload(item) for item in order.workloads[:_MAX_RANKED]],
+    }
+
+
+def _serialize_ranked_workload(workload: RankedWorkload) -> _RankedWorkloadJson:
+    return {
+        "namespace": workload.namespace,
+        "kind": workload.kind,
+        "name": workload.name,
+        "rank": workload.rank,
+        "qosClass": workload.qos,
+        "priority": workload.priority,
+        "oomScoreAdj": workload.score,
+        "stateful": workload.is_stateful,
+        "job": workload.is_job,
+        "withinRequest": workload.is_within_request,
+    }
 
 
 def _escape_strings(value: object) -> object:

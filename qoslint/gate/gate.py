@@ -15,6 +15,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import NamedTuple
 
+from qoslint.cluster.admission.cluster_evaluation import include_context
 from qoslint.core.doubts import DoubtKind
 from qoslint.core.errors import QoslintError
 from qoslint.core.findings import (
@@ -33,6 +34,7 @@ from qoslint.engine.deduplication import ViolationGroups, group_violations, pick
 from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
 from qoslint.engine.suppression.filtering import filter_suppression_rules
+from qoslint.eviction.order import list_orders
 from qoslint.gate.attribution import (
     add_accounted_workloads,
     add_former_amounts,
@@ -53,7 +55,6 @@ from qoslint.gate.way_out import add_way_out
 from qoslint.project.check import (
     CheckResult,
     RuleRun,
-    add_orders,
     build_report,
     collect_shown_texts,
     finish_findings,
@@ -139,7 +140,8 @@ def _check_against(
     reported = _iter_possibly_reported(run.baseline_match.new, base_groups, compared)
     run = trace_findings(run, reported, head)
     result = build_report(keep_causes(_drop_change_rules(run), head), head)
-    full_report = add_orders(result.report, compared.list_affected_clusters(), head)
+    ranked = [include_context(item) for item in compared.list_affected_clusters() if item.kubelets]
+    full_report = replace(result.report, orders=list_orders(ranked))
     groups = run.baseline_match.new
     loss_evidence = LossEvidence(compared, chain(*base_groups, accepted), run)
     selected, omissions = _select_findings(

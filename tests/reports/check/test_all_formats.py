@@ -96,6 +96,8 @@ def test_output_matches_golden_file(golden, report, texts):
     name, style = GOLDEN_CASES[golden]
     printed = render_report(name, report, texts, style)
     printed = re.sub(rf'ersion": "{re.escape(__version__)}"', 'ersion": "VERSION"', printed)
+    rule_pages = rf"https://[\w./-]+/blob/v{re.escape(__version__)}/rules/"
+    printed = re.sub(rule_pages, "REPOSITORY/blob/vVERSION/rules/", printed)
     path = GOLDENS / golden
     if os.environ.get("QOSLINT_UPDATE_GOLDENS"):
         path.write_bytes(printed.encode())

@@ -3,11 +3,14 @@
 import gc
 import itertools
 import os
+import shlex
+import shutil
 import subprocess
 import sys
 import textwrap
 import tomllib
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from hypothesis import settings
@@ -15,6 +18,7 @@ from hypothesis import settings
 from qoslint.api import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
+from qoslint.core import process
 from qoslint.project import plugin_loader
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
@@ -50,6 +54,16 @@ attributesFile = {os.devnull}
 [user]
 name = Ada
 email = ada@example.org
+"""
+# The limit on the size of files is set after those on CPU time and memory.
+_WAIT_FOR_LIMITS = """\
+tries=0
+while [ "$(ulimit -f)" = unlimited ]; do
+    tries=$((tries + 1))
+    [ $tries -le 1000 ] || {{ echo "no limits were set" >&2; exit 1; }}
+    {sleep} 0.02
+done
+exec "$@"
 """
 
 
@@ -146,6 +160,23 @@ def repository(tmp_path):
 def cached(repository, tmp_path_factory):
     """Give the methods of `repository` a cache. By default, only the command line has one."""
     repository.cache = tmp_path_factory.mktemp("cache")
+
+
+@pytest.fixture
+def wait_for_limits(monkeypatch):
+    """Make each program that qoslint starts wait for its limits, and fail if it gets none.
+
+    qoslint sets the limits just after a program starts. On a busy machine, the program could
+    otherwise finish first, or start a child that has no limits.
+    """
+    script = _WAIT_FOR_LIMITS.format(sleep=shlex.quote(shutil.which("sleep")))
+
+    def start(command, **options):
+        return subprocess.Popen(["/bin/sh", "-c", script, "sh", *command], **options)
+
+    # The test's own programs, such as servers, still use the real module.
+    replacement = SimpleNamespace(Popen=start, TimeoutExpired=subprocess.TimeoutExpired)
+    monkeypatch.setattr(process, "subprocess", replacement)
 
 
 @pytest.fixture(scope="session")

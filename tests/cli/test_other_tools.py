@@ -1,6 +1,7 @@
 """Fleet, k3s, helmfile, and the commands in the configuration."""
 
 import json
+import sys
 
 import pytest
 
@@ -254,7 +255,6 @@ def test_command_needs_allow_exec(check, tmp_path):
         (["./absent"], "cannot run ./absent"),
         (["sh", "-c", 'echo "<$SHARED$TOKEN>" >&2; exit 3'], "status 3: <shared>"),
         (["sh", "-c", "(echo cause; seq 500) >&2; exit 3"], "status 3: cause 1 2"),
-        pytest.param(["yes"], "exceeded the output limit", marks=pytest.mark.slow),
     ],
 )
 def test_failed_command_is_an_error(check, monkeypatch, run, expected):
@@ -262,6 +262,15 @@ def test_failed_command_is_an_error(check, monkeypatch, run, expected):
     monkeypatch.setenv("TOKEN", "secret")
     status, output = check({**configure(*run, file="in", env=["SHARED"]), "in": ""}, "--allow-exec")
     assert (status, expected in output) == (1, True), output
+    assert "the arguments, `directory` and `env`" in output
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits a program from outside")
+@pytest.mark.usefixtures("wait_for_limits")
+def test_command_with_endless_output_is_an_error(check):
+    status, output = check({**configure("yes", file="in"), "in": ""}, "--allow-exec")
+    assert (status, "exceeded the output limit" in output) == (1, True), output
     assert "the arguments, `directory` and `env`" in output
 
 

@@ -50,7 +50,12 @@ def test_process_does_not_inherit_environment(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("code", "limits", "exceeded"),
     [
-        ("while True: pass", {"cpu_seconds": 1}, ExceededLimit.TIME),
+        # An endless loop would also reach the limit on wall-clock time.
+        (
+            "import time\nwhile time.process_time() < 10: pass",
+            {"cpu_seconds": 1},
+            ExceededLimit.TIME,
+        ),
         ("import time; time.sleep(60)", {"seconds": 1}, ExceededLimit.TIME),
         ("'x' * (1 << 31)", {"memory": 512 * MIB}, ExceededLimit.MEMORY),
         (
@@ -62,6 +67,7 @@ def test_process_does_not_inherit_environment(tmp_path, monkeypatch):
     ],
 )
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits a program from outside")
+@pytest.mark.usefixtures("wait_for_limits")
 def test_process_exceeding_limit_is_killed(code, limits, exceeded, tmp_path):
     result = run_python(code, tmp_path, **limits)
     assert result.exceeded is exceeded
@@ -100,9 +106,14 @@ def test_process_is_killed_on_context_exit(tmp_path):
 
 
 def test_process_runs_concurrently_until_wait(tmp_path):
-    code = "import time; time.sleep(0.5); print(open('given').read())"
+    code = """
+import os, time
+while not os.path.exists("ready"): time.sleep(0.01)
+print(open("given").read())
+"""
     with start_process([sys.executable, "-c", code], cwd=tmp_path, environment={}) as running:
         (tmp_path / "given").write_text("later", "utf-8")
+        (tmp_path / "ready").touch()
         assert running.wait()[:4] == (0, b"later\n", b"", None)
         assert running.wait() is running.wait()
 

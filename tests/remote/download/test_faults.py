@@ -294,6 +294,7 @@ def test_git_runs_nothing_that_a_repository_names(project, server, home):
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs prlimit")
+@pytest.mark.usefixtures("wait_for_limits")
 def test_the_size_of_a_git_repository_is_limited(project, server, monkeypatch):
     monkeypatch.setattr(git, "MAX_REPOSITORY_BYTES", 100_000)
     server.commit("app", {"k8s/big": "x" * 20_000_000}, "v1")

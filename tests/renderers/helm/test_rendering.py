@@ -218,6 +218,7 @@ HOSTILE = {
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits a program from outside")
 @pytest.mark.parametrize("hostile", HOSTILE)
 @pytest.mark.slow
+@pytest.mark.usefixtures("wait_for_limits")
 def test_chart_over_resource_limit_fails_alone(hostile, tmp_path, embedded_helm):
     template, values = HOSTILE[hostile]
     for name in ("before", "guilty", "after"):

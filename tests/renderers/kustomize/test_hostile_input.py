@@ -277,6 +277,7 @@ def test_alias_bomb_is_rejected(repository, tripwire):
 
 @LINUX_ONLY
 @pytest.mark.slow
+@pytest.mark.usefixtures("wait_for_limits")
 def test_memory_and_output_are_limited(repository, kubectl):
     names = range(6)
     repository.write({f"prod/data{n}": "x" * MIB for n in names})

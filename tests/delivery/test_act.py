@@ -76,7 +76,7 @@ def run_workflow(workflow, clone, source_copy, tmp_path):
     clone.write({".github/workflows/qoslint.yml": workflow})
     write_stand_ins(tmp_path / "actions")
     used = re.findall(
-        r'uses"?: "?([\w-]+/[\w-]+)[^\s@]*@([\w.]+)',
+        r'uses"?: "?([\w-]+/[\w.-]+)[^\s@]*@([\w.]+)',
         workflow + (ROOT / "action.yml").read_text("utf-8"),
     )
     replacements = []
@@ -253,6 +253,7 @@ def test_release_builds_a_wheel_that_checks_the_examples(clone, run_workflow, so
     assert archive.name == f"qoslint-{__version__}.tar.gz"
     with zipfile.ZipFile(wheel) as files:
         metadata = files.read(f"qoslint-{__version__}.dist-info/METADATA").decode()
+    assert "\npipx install qoslint\n" in metadata
     links = re.findall(r"\]\(([^)#]+)", metadata)
     prefix = re.compile(f"https://github.com/{REPOSITORY_NAME}/(?:blob|raw)/v{__version__}/")
     own = [prefix.sub("", link) for link in links if prefix.match(link)]

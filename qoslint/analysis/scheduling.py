@@ -24,7 +24,7 @@ from qoslint.eviction.population import (
     filter_uniquely_defined,
     get_allocatable,
     get_exclusion_reason,
-    needs_declared_node,
+    is_expected_on_declared_node,
 )
 from qoslint.eviction.preemption import can_preempt
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, Pod
@@ -138,8 +138,8 @@ def find_unschedulable(cluster: EvaluatedCluster) -> Iterator[UnschedulableWorkl
             result = _check_nodes(NodePod(evaluated, evaluation), evaluation.requests, nodes)
             if result is None or explain_unknown_rank(evaluated):
                 continue
-            must_match = cluster.cluster.is_environment and needs_declared_node(evaluated, cluster)
-            if result.shortages or must_match:
+            is_expected = is_expected_on_declared_node(evaluated, cluster)
+            if result.shortages or (is_expected and cluster.cluster.is_environment):
                 yield result
 
 

@@ -14,7 +14,7 @@ from qoslint.core.fields import Fields, as_mapping, get_field, get_str
 from qoslint.core.findings import PodChange
 from qoslint.core.grouping import group_by
 from qoslint.diff.matching import pair_clusters, pair_workloads
-from qoslint.diff.moves import iter_largest_effects
+from qoslint.diff.moves import iter_shown_effects
 from qoslint.diff.properties import (
     ADMITTED,
     CONTAINER,
@@ -98,7 +98,7 @@ def _describe_change(change: WorkloadChange) -> PodChange:
         keys = [item.key for item in scores]
         old = {item.key: item.before for item in scores}
         new = {item.key: item.after for item in scores}
-    for key, before, after in iter_largest_effects(change):
+    for key, before, after in iter_shown_effects(change):
         old[key], new[key] = before, after
         if key not in keys:
             keys.insert(0 if key.field == RANK else len(keys), key)

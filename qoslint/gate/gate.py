@@ -140,8 +140,8 @@ def _check_against(
     reported = _iter_possibly_reported(run.baseline_match.new, base_groups, compared)
     run = trace_findings(run, reported, head)
     result = build_report(keep_causes(_drop_change_rules(run), head), head)
-    ranked = [include_context(item) for item in compared.list_affected_clusters() if item.kubelets]
-    full_report = replace(result.report, orders=list_orders(ranked))
+    affected = [item for item in compared.list_affected_clusters() if item.kubelets]
+    full_report = replace(result.report, orders=list_orders(map(include_context, affected)))
     groups = run.baseline_match.new
     loss_evidence = LossEvidence(compared, chain(*base_groups, accepted), run)
     selected, omissions = _select_findings(

@@ -10,7 +10,7 @@ from typing import Annotated, Final, Literal, NamedTuple, TypedDict
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.core.findings import Location, UncomparedInput
 from qoslint.diff.impact import CauseImpact, get_change_ref, group_by_cause
-from qoslint.diff.moves import iter_largest_effects
+from qoslint.diff.moves import iter_shown_effects
 from qoslint.diff.properties import find_changed_container
 from qoslint.diff.records import (
     CauseKind,
@@ -149,7 +149,7 @@ class WorkloadChangeJson(TypedDict):
     exposure: Annotated[str, Choices(*ExposureChange)] | None
     """Whether the pod can now, or can no longer, exceed its memory request. None if as before."""
     effects: list[DifferenceJson]
-    """On the declared nodes, its largest move (`evictionRank`) and change of `oomScoreAdj`."""
+    """One move (`evictionRank`), preferably in production, and the largest `oomScoreAdj` change."""
 
 
 class NodeChangeJson(TypedDict):
@@ -350,7 +350,7 @@ def _serialize_workload(
         "causes": list(causes),
         "resize": change.resize and _serialize_resize(change.resize),
         "exposure": str(change.exposure) if change.exposure else None,
-        "effects": [_serialize_difference(item, change) for item in iter_largest_effects(change)],
+        "effects": [_serialize_difference(item, change) for item in iter_shown_effects(change)],
     }
 
 

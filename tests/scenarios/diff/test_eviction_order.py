@@ -162,7 +162,7 @@ class TestSummary:
         ("old", "new", "names"),
         [
             ("shop", "bank", "bank/ledger and shop/ledger"),
-            ("StatefulSet", "Deployment", "shop/ledger"),
+            ("StatefulSet", "Deployment", "StatefulSet shop/ledger and Deployment shop/ledger"),
         ],
         ids=["namespace", "kind"],
     )
@@ -279,8 +279,9 @@ class TestUnmatchedWorkloads:
         assert "No declared node accepts shop/ledger and 1 more. `qoslint rank -v` says" in text
         assert "ledger (its nodeSelector requires pool: data" in run_words(history, "rank", "-v")
 
-    def test_are_not_named_beside_a_finding(self, history):
-        text = summarize(history, self.FILES | under("apps", ledger(**POOL)))
+    @pytest.mark.parametrize("copy", [{}, under("spare", ledger(**POOL))], ids=["once", "twice"])
+    def test_are_not_named_beside_a_finding(self, history, copy):
+        text = summarize(history, self.FILES | under("apps", ledger(**POOL)) | copy)
         assert "QOS801" in text
         assert "No declared node" not in text
 
@@ -305,11 +306,9 @@ class TestUnmatchedWorkloads:
         assert "in environment prod - Evicted first: shop/ledger" in text
         assert "No declared node" not in text
 
-    def test_are_not_named_in_a_change(self, history):
-        history.commit(self.FILES | under("spare", ledger(**POOL) | stateless("a", "1Gi", None)))
-        history.commit(under("spare", stateless("a", "2Gi", None)))
-        text = run_words(history, "check", "--since", "HEAD~1", "-o", "markdown")
-        assert "shop/a" in text
+    def test_are_not_named_without_an_order(self, history):
+        text = summarize(history, GITOPS | under("apps", HIGH) | under("spare", ledger(**POOL)))
+        assert "1 pod" in text
         assert "No declared node" not in text
 
 
@@ -568,12 +567,13 @@ class TestCauses:
             finding["message"],
         )
 
-    def test_include_a_container_that_is_named_volumes(self, history):
-        def build(limit):
-            return ledger("2Gi", "2Gi", format_container(format_memory("1Gi", limit), "volumes"))
-
-        [finding] = list_findings(history, SHOP | build("1Gi"), build("4Gi"))
-        assert "the memory limit of container 'volumes' changed" in finding["message"]
+    def test_include_both_edits_of_the_memory_beside_a_volume(self, history):
+        head = ledger("1Gi", "4Gi", volumes=VOLUMES)
+        [finding] = list_findings(history, SHOP | ledger(limit="2Gi"), head)
+        assert re.findall(r"the memory (\w+) of container", finding["message"]) == [
+            "request",
+            "limit",
+        ]
 
 
 def write_snapshot(*usage):
@@ -639,7 +639,7 @@ class TestStatefulPod:
         [finding] = list_findings(history, base, ledger("1Gi", "2304Mi", sidecar("512Mi", limit)))
         assert re.findall(r"(\w+) of container 'exporter' back to (\w+)", finding["help"]) == steps
 
-    def test_cut_that_repairs_a_quota_is_not_told_to_be_undone(self, history):
+    def test_help_for_a_cut_that_repairs_a_quota_offers_a_choice(self, history):
         quota = (
             "apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: a, namespace: shop}\n"
             "spec: {hard: {requests.memory: 2560Mi}}\n"
@@ -648,6 +648,11 @@ class TestStatefulPod:
         [finding] = list_findings(history, {}, ledger("1Gi", "1100Mi"))
         assert (finding["rule"], finding["severity"]) == ("QOS002", "warning")
         assert re.match(r"If the cut is a mistake, .*\. If you intend it, check", finding["help"])
+        assert "QOS803" not in run_words(history, "check")
+
+    def test_help_for_a_cut_that_exposes_the_pod_offers_no_choice(self, history):
+        [finding] = list_findings(history, SHOP | ledger(limit="2Gi"), ledger("1Gi", "2Gi"))
+        assert finding["help"].startswith("Raise the memory request of container 'main' to its")
 
     @pytest.mark.parametrize(("request_", "count"), [("1640Mi", 1), ("1648Mi", 0)])
     def test_score_must_rise_by_fifty(self, history, request_, count):

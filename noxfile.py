@@ -112,15 +112,17 @@ def docs(session: nox.Session) -> None:
 
 @nox.session(default=False)
 def package(session: nox.Session) -> None:
-    """Build the wheel, install it into a new environment and check the examples with it.
+    """Build the source archive and the wheel, check their metadata, and try the wheel.
 
-    With `-- DIRECTORY`, the source archive and the wheel are kept there. The release workflow does
-    that, and a slow test runs its job.
+    The wheel is installed into a new environment, and checks the examples. With `-- DIRECTORY`,
+    both files are kept there. The release workflow does that, and a slow test runs its job.
     """
     with tempfile.TemporaryDirectory() as directory:
         root = Path(directory)
-        dist = Path(session.posargs[0]) if session.posargs else root
+        dist = Path(session.posargs[0]) if session.posargs else root / "dist"
         session.run("python", "-m", "build", "--outdir", dist, silent=True)
+        # The upload to PyPI checks the files with Twine too, but only after a tag is pushed.
+        session.run("python", "-m", "twine", "check", "--strict", *sorted(dist.glob("qoslint-*")))
         session.run("python", "-m", "venv", root / "venv")
         session.run(root / "venv/bin/pip", "install", *dist.glob("*.whl"), silent=True)
         # Hide the renderers on the PATH, so that --fetch has to install them.

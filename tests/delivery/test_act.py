@@ -9,6 +9,7 @@ import os
 import re
 import subprocess
 import sys
+import tarfile
 import zipfile
 from pathlib import Path
 from types import SimpleNamespace
@@ -253,6 +254,11 @@ def test_release_builds_a_wheel_that_checks_the_examples(clone, run_workflow, so
     assert archive.name == f"qoslint-{__version__}.tar.gz"
     with zipfile.ZipFile(wheel) as files:
         metadata = files.read(f"qoslint-{__version__}.dist-info/METADATA").decode()
+    with tarfile.open(archive) as files:
+        archive_metadata = files.extractfile(f"qoslint-{__version__}/PKG-INFO").read().decode()
+    assert metadata.startswith("Metadata-Version: 2.4\n")
+    assert archive_metadata.startswith("Metadata-Version: 2.4\n")
+    assert re.search(rf"(?s)twine check --strict \S*{wheel.name} \S*{archive.name}", result.log)
     assert "\npipx install qoslint\n" in metadata
     links = re.findall(r"\]\(([^)#]+)", metadata)
     prefix = re.compile(f"https://github.com/{REPOSITORY_NAME}/(?:blob|raw)/v{__version__}/")

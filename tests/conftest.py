@@ -106,6 +106,8 @@ def isolate_git(tmp_path_factory):
 def scrubbed_environment(monkeypatch, tmp_path_factory):
     for name in (*_SCRUBBED_VARIABLES, *CI_REVISION_VARIABLES):
         monkeypatch.delenv(name, raising=False)
+    # Under `pytest -n0`, readline sets this for child processes, but not in `os.environ`.
+    os.unsetenv("COLUMNS")
     # Without cached bytecode, every child process would compile the package again.
     monkeypatch.delenv("PYTHONDONTWRITEBYTECODE", raising=False)
     # Give each test its own render cache.

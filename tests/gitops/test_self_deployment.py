@@ -6,7 +6,9 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from tests.scenarios.inputs.builders import flux, sized_pod
+from tests.builders import format_pod
+from tests.scenarios.builders import make_limit_range
+from tests.scenarios.inputs.builders import REMOTES, flux, get_limits, list_pods, sized_pod
 
 RELEASE = """\
 apiVersion: helm.toolkit.fluxcd.io/v2
@@ -57,3 +59,45 @@ def test_stored_plan_completes_a_chart_that_renders_its_source(repository, monke
 
     assert [item["name"] for item in report["pods"]] == ["web"]
     assert report == check("--since=HEAD", "--no-cache")
+
+
+BOOTSTRAP = {
+    "flux-system/kustomization.yaml": "resources: [gotk-sync.yaml]",
+    "flux-system/gotk-sync.yaml": f"{SOURCE}---\n{flux('flux-system', 'clusters/prod')}",
+}
+DEPLOYED = {
+    "apps/pod.yaml": format_pod("web", namespace="shop", requests="memory: 64Mi"),
+    "policies/limits.yaml": make_limit_range("defaults", "shop", "default: {memory: 512Mi}"),
+}
+LAYERS = flux("apps", "apps") + flux("policies", "policies")
+
+
+def write_cluster(repository, resources, layers):
+    """Write the cluster `prod`, whose kustomization lists `resources`."""
+    files = BOOTSTRAP | {"kustomization.yaml": f"resources: [{resources}]", "layers.yaml": layers}
+    repository.write({f"clusters/prod/{name}": text for name, text in files.items()})
+    return repository.write(DEPLOYED | {".qoslint.yaml": REMOTES})
+
+
+@pytest.mark.parametrize("resources", ["layers.yaml", "flux-system, layers.yaml"])
+@pytest.mark.parametrize("own_sync", [flux("cluster", "clusters/prod"), ""], ids=["synced", "not"])
+def test_cluster_is_checked_once_even_if_it_omits_its_bootstrap(repository, resources, own_sync):
+    write_cluster(repository, resources, own_sync + LAYERS)
+
+    assert list_pods(repository) == {"prod": "web"}
+    assert get_limits(repository) == {"memory": "512Mi"}
+
+
+def test_cluster_that_is_the_base_of_another_stays_a_cluster(repository):
+    def redirect(name, path):
+        operation = {"op": "replace", "path": "/spec/path", "value": path}
+        return {"target": {"kind": "Kustomization", "name": name}, "patch": json.dumps([operation])}
+
+    patches = [redirect("flux-system", "./clusters/staging"), redirect("apps", "./other")]
+    staging = json.dumps({"resources": ["../prod"], "patches": patches})
+    write_cluster(repository, "flux-system, layers.yaml", LAYERS)
+    repository.write(
+        {"clusters/staging/kustomization.yaml": staging, "other/pod.yaml": sized_pod("db")}
+    )
+
+    assert list_pods(repository) == {"prod": "web", "staging": "db"}

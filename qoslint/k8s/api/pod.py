@@ -244,6 +244,11 @@ class Pod(NamedTuple):
     stored_qos: str = ""
     """`status.qosClass` of a stored pod."""
 
+    @property
+    def runs_to_completion(self) -> bool:
+        """Whether its containers stay stopped once they succeed, as those of a Job do."""
+        return self.restart_policy in ("Never", "OnFailure")
+
     def containers_with_paths(self) -> Iterator[tuple[FieldPath, Container]]:
         """Yield init containers, then containers, each with its path in the PodSpec."""
         for index, container in enumerate(self.init_containers):

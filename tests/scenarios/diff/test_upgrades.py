@@ -429,3 +429,71 @@ def test_a_renamed_container_keeps_its_old_warnings(history, image, rules):
     history.commit(manifest("main", "web:1")).commit(manifest("app", image))
     result = history.run("check", "--since=HEAD~1", "--format=json")
     assert [item["rule"] for item in json.loads(result.stdout)["findings"]] == rules
+
+
+DEPENDENCY_TEMPLATE = release_workload("server", {"db": "<.Values.resources>"})
+SMALL = {"resources": {"limits": {"memory": "192Mi"}}}
+LARGE = {"resources": {"limits": {"memory": "1Gi"}}}
+
+
+def wrapper(version, values, *other_dependencies, server_version="7.0.0"):
+    """Return a chart without templates, which passes values to its dependency `server`."""
+    dependencies = [{"name": "server", "version": server_version}, *other_dependencies]
+    metadata = {"apiVersion": "v2", "name": "db", "version": version, "dependencies": dependencies}
+    server = f"apiVersion: v2\nname: server\nversion: {server_version}\n"
+    return {
+        "vendor/db/Chart.yaml": json.dumps(metadata, indent=1),
+        "vendor/db/values.yaml": json.dumps({"server": values}, indent=1),
+        "vendor/db/charts/server/Chart.yaml": server,
+        "vendor/db/charts/server/templates/all.yaml": DEPENDENCY_TEMPLATE,
+    }
+
+
+@slow
+def test_new_values_and_version_of_a_wrapper_are_no_upgrade(history, upgrade):
+    findings = upgrade(wrapper("1.0.0", {}), wrapper("1.0.1", LARGE), "--select=QOS00")
+
+    assert [(item["rule"], item["severity"]) for item in findings] == [("QOS001", "note")]
+    assert history.changes("HEAD~1")["upgrades"] == []
+
+
+@slow
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        pytest.param(
+            chart("1.0.0", DEPENDENCY_TEMPLATE, values=json.dumps(LARGE)),
+            chart("2.0.0", DEPENDENCY_TEMPLATE, values=json.dumps(SMALL)),
+            id="defaults of a chart with templates",
+        ),
+        pytest.param(
+            wrapper("1.0.0", LARGE),
+            wrapper("1.0.1", SMALL, server_version="8.0.0"),
+            id="version of the dependency",
+        ),
+        pytest.param(
+            wrapper("1.0.0", LARGE),
+            wrapper("1.0.1", SMALL) | {"vendor/db/charts/server/values.yaml": "replicas: 1"},
+            id="file of the dependency",
+        ),
+    ],
+)
+def test_new_version_with_other_content_is_an_upgrade(upgrade, before, after):
+    [finding] = upgrade(before, after, "--select=QOS005")
+
+    assert "lowered from 1Gi to 192Mi" in finding["message"]
+
+
+@slow
+def test_wrapper_that_gains_a_dependency_is_upgraded(upgrade):
+    cache = {
+        "vendor/cache/Chart.yaml": "apiVersion: v2\nname: cache\nversion: 3.0.0\n",
+        "vendor/cache/templates/all.yaml": release_workload("cache", {"cache": SIZED}),
+    }
+    dependency = {"name": "cache", "version": "3.0.0", "repository": "file://../cache"}
+
+    [finding] = upgrade(
+        wrapper("1.0.0", LARGE) | cache, wrapper("1.1.0", LARGE, dependency), "--select=QOS005"
+    )
+
+    assert "Added Deployment shop/a-cache" in finding["message"]

@@ -4,8 +4,9 @@ import json
 
 import pytest
 
+from tests.builders import format_container, format_workload
 from tests.scenarios.builders import DIFF_CONFIG, make_limit_range
-from tests.scenarios.diff.builders import CLASS
+from tests.scenarios.diff.builders import CLASS, check
 
 PLAIN = """
     apiVersion: apps/v1
@@ -382,3 +383,72 @@ def test_class_that_reaches_another_pod_is_an_indirect_change(history, before, p
     history.commit({"class.yaml": priority_class, "api.yaml": name_class(API)})
     [finding] = list_indirect_changes(history)
     assert "PriorityClass high" in finding["message"]
+
+
+QUOTA = """
+    apiVersion: v1
+    kind: ResourceQuota
+    metadata: {name: team, namespace: shop}
+    spec: {hard: {limits.memory: %s}}
+"""
+LARGE = format_container("{limits: {memory: 2Gi}}")
+WITH_SIDECAR = format_workload("api", LARGE, format_container(name="proxy"), namespace="shop")
+
+
+def cap_memory(maximum, default):
+    limits = f"max: {{memory: {maximum}}}\ndefault: {{memory: {default}}}"
+    return make_limit_range("caps", "shop", limits)
+
+
+def judge_admission(history, before, after, *deleted):
+    """Return the severity of QOS003 for a change that gets a rejected pod admitted."""
+    history.commit(before)
+    assert [pod["status"] for pod in check(history)[1]["pods"]] == ["rejected"]
+    history.commit(after, *deleted)
+    report = check(history, "--since=HEAD~1")[1]
+    assert [pod["status"] for pod in report["pods"]] == ["Burstable"]
+    [finding] = (item for item in report["findings"] if item["rule"] == "QOS003")
+    return finding["severity"]
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [(QUOTA % "1Gi", QUOTA % "4Gi"), (cap_memory("1Gi", "1Gi"), cap_memory("4Gi", "1024Mi"))],
+    ids=["quota", "maximum"],
+)
+def test_edit_that_only_gets_pods_admitted_is_a_note(history, before, after):
+    files = {"api.yaml": format_workload("api", LARGE, namespace="shop"), "limits.yaml": before}
+    assert judge_admission(history, files, {"limits.yaml": after}) == "note"
+
+
+def test_admission_with_a_lower_default_is_a_warning(history):
+    files = {"api.yaml": WITH_SIDECAR, "limits.yaml": cap_memory("1Gi", "1Gi")}
+    assert judge_admission(history, files, {"limits.yaml": cap_memory("4Gi", "16Mi")}) == "warning"
+
+
+def test_admission_with_another_priority_is_a_warning(history):
+    api = format_workload("api", LARGE, namespace="shop")
+    files = {"api.yaml": api, "quota.yaml": QUOTA % "1Gi", "class.yaml": CLASS}
+    change = {"quota.yaml": QUOTA % "4Gi", "class.yaml": CLASS + "globalDefault: true\n"}
+    history.commit(files).commit(change)
+    findings = check(history, "--since=HEAD~1", "--select=QOS003")[1]["findings"]
+    assert {item["severity"] for item in findings} == {"warning"}
+
+
+def test_admission_with_a_lower_limit_for_the_whole_pod_is_a_warning(history):
+    def size_pod(limit):
+        return format_workload(
+            "api", namespace="shop", resources=f"{{limits: {{memory: {limit}}}}}"
+        )
+
+    files = {"api.yaml": size_pod("8Gi"), "quota.yaml": QUOTA % "1Gi"}
+    change = {"api.yaml": size_pod("2Gi"), "quota.yaml": QUOTA % "4Gi"}
+    assert judge_admission(history, files, change) == "warning"
+
+
+def test_admission_by_a_deletion_is_a_warning(history):
+    files = {
+        "api.yaml": format_workload("api", LARGE, namespace="shop"),
+        "quota.yaml": QUOTA % "1Gi",
+    }
+    assert judge_admission(history, files, {}, "quota.yaml") == "warning"

@@ -42,8 +42,9 @@ def overlay(kind, patches, base=f"resources: {SIZED}"):
     }
 
 
-def json_patch(name, operation):
-    return f"  - target: {{name: {name}}}\n    patch: |\n      - {operation}\n"
+def json_patch(name, *operations):
+    lines = "".join(f"      - {operation}\n" for operation in operations)
+    return f"  - target: {{name: {name}}}\n    patch: |\n{lines}"
 
 
 CONTAINER = "/spec/template/spec/containers/0"
@@ -89,6 +90,42 @@ def test_only_the_patch_that_removes_the_resources_is_named(repository):
 
     repository.write(overlay("Deployment", f"patches:\n{before}{after}"))
     assert_repaired(repository)
+
+
+@pytest.mark.parametrize(
+    "other",
+    [
+        HARMLESS,
+        f"{{op: test, path: {CONTAINER}/resources/limits/memory, value: 1Gi}}",
+        f"{{op: add, path: {CONTAINER}/livenessProbe, value: {{httpGet: {{path: up, port: 80}}}}}}",
+    ],
+    ids=["replace", "test", "value with a path"],
+)
+@pytest.mark.parametrize(
+    ("culprit", "expected"),
+    [
+        (REMOVAL, "Leave them out of the patch"),
+        (f"{{op: add, path: {CONTAINER}/resources, value: {{}}}}", "Leave them out of the patch"),
+        (f"{{op: replace, path: {CONTAINER}, value: {{name: app, image: b}}}}", "Repeat them here"),
+    ],
+    ids=["remove", "add", "replace"],
+)
+def test_only_the_operation_that_reaches_the_resources_is_named(
+    repository, other, culprit, expected
+):
+    patches = f"patches:\n{json_patch('api', other, culprit)}"
+    repository.write(overlay("Deployment", patches) | WITHOUT_QOS713)
+    _, line, advice = find_problem(repository)
+    assert line == f"- {culprit}"
+    assert expected in advice
+
+
+def test_removal_of_another_container_is_not_blamed(repository):
+    containers = f"resources: {SIZED}}}\n        - {{name: main, image: app, resources: {SIZED}"
+    culprit = "{op: remove, path: /spec/template/spec/containers/1/resources}"
+    patch = json_patch("api", culprit, f"{{op: remove, path: {CONTAINER}}}")
+    repository.write(overlay("Deployment", f"patches:\n{patch}", containers))
+    assert find_problem(repository)[1] == f"- {culprit}"
 
 
 def test_a_patch_is_not_blamed_for_resources_that_nothing_sets(repository):

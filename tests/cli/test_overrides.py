@@ -29,6 +29,44 @@ def test_node_needs_no_config(qoslint, repository, command, node):
     assert ('"rule": "QOS801"' in result.stdout) is (command == "check")
 
 
+def require_pool(operator):
+    term = f"{{matchExpressions: [{{key: pool, operator: {operator}, values: [large]}}]}}"
+    required = f"requiredDuringSchedulingIgnoredDuringExecution: {{nodeSelectorTerms: [{term}]}}"
+    return {"affinity": f"{{nodeAffinity: {{{required}}}}}"}
+
+
+POOL = {"nodeSelector": "{pool: large}"}
+
+
+@pytest.mark.parametrize("placement", [POOL, require_pool("In")], ids=["selector", "affinity"])
+def test_pod_that_selects_a_pool_may_have_larger_nodes_than_the_option(findings, placement):
+    files = {"pod.yaml": format_pod("web", limits="memory: 64Gi", **placement)}
+    [finding] = findings(files, "--node=eks/m6i.large", rule="QOS801")
+    assert finding["severity"] == "warning"
+    assert "may not fit on any node" in finding["message"]
+    assert finding["help"].startswith("If the pool that it selects has other nodes, add them")
+
+
+@pytest.mark.parametrize(
+    ("node", "placement"),
+    [
+        ("eks/m6i.large", {}),
+        ("eks/m6i.large", require_pool("NotIn")),
+        ("eks/m6i.large", {"nodeSelector": "{kubernetes.io/os: linux}"}),
+        ("node.yaml", POOL),
+    ],
+    ids=["no selector", "avoids a pool", "known label", "declared pool"],
+)
+def test_pod_that_is_too_large_for_its_own_node_is_an_error(findings, node, placement):
+    files = {
+        "app/pod.yaml": format_pod("web", limits="memory: 64Gi", **placement),
+        "node.yaml": "{extends: eks/m6i.large, labels: {pool: large}}",
+    }
+    [finding] = findings(files, "app", f"--node={node}", rule="QOS801")
+    assert finding["severity"] == "error"
+    assert finding["help"].startswith("Lower the request")
+
+
 def test_node_replaces_configured_profiles(qoslint, repository):
     config = "nodes: [eks/m5.large, {name: small, capacity: {memory: 2Gi}}]"
     repository.write({"pod.yaml": POD, ".qoslint.yaml": config})

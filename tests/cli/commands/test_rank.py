@@ -8,6 +8,7 @@ import pytest
 
 from qoslint.core.schema import validate_json
 from qoslint.k8s.api.quantity import parse_quantity
+from tests.builders import format_workload
 from tests.cli.builders import (
     FOUR_PODS,
     RANKING_CONFIG,
@@ -301,6 +302,18 @@ def test_kind_is_shown_only_for_ambiguous_names(run_rank):
     )
     names = set(re.findall(r"default/(\S+)", run_rank("-q", text=job + FOUR_PODS).stdout))
     assert names == {"Job/a", "Pod/a", "b", "c", "d"}
+
+
+@pytest.mark.parametrize(
+    ("directories", "count"),
+    [(["tools"], "1 pod"), (["dev", "prod"], "2 pods")],
+    ids=["shared by the environments", "one in each environment"],
+)
+def test_unranked_workload_is_counted_once(qoslint, repository, directories, count):
+    files = {f"{name}/web.yaml": format_workload("web") for name in ("dev", "prod")}
+    files |= {f"{name}/idle.yaml": format_workload("idle", replicas=0) for name in directories}
+    repository.write(files | {".qoslint.yaml": "nodes: [eks/m6i.large]"})
+    assert f"Not ranked: {count} that no node runs." in qoslint("rank").stdout
 
 
 def test_unranked_workloads_are_counted_and_named_if_verbose(run_rank):

@@ -117,6 +117,21 @@ class TestSummary:
         files = {CONFIG: SHOP[CONFIG]} | stateless("web", "512Mi", "1Gi")
         assert list_summary_lines(history, files) == ["Node general", "  - Evicted first: shop/web"]
 
+    @pytest.mark.parametrize(
+        "spec", [{"restartPolicy": "Never"}, CRITICAL], ids=["Job", "critical pod"]
+    )
+    def test_says_that_a_node_has_only_pods_that_it_does_not_name(self, history, spec):
+        files = {CONFIG: SHOP[CONFIG], "pod.yaml": format_pod("a", limits="memory: 1Gi", **spec)}
+        assert list_summary_lines(history, files) == [
+            "Node general",
+            "  - It has only Jobs or critical pods. `qoslint rank` lists them.",
+        ]
+
+    def test_names_the_only_other_pod_beside_jobs_and_critical_pods(self, history):
+        files = {CONFIG: SHOP[CONFIG], "job.yaml": format_pod("import", restartPolicy="Never")}
+        files |= stateless("dns", "64Mi", "1Gi", **CRITICAL) | stateless("web", "512Mi", "1Gi")
+        assert list_summary_lines(history, files) == ["Node general", "  - Evicted first: shop/web"]
+
     @pytest.mark.parametrize("arguments", [["--quiet"], ["--since", "HEAD"], ["-qo", "markdown"]])
     def test_is_left_out(self, history, arguments):
         assert "Eviction order" not in summarize(history, SHOP, *arguments)
@@ -284,6 +299,20 @@ class TestUnmatchedWorkloads:
         text = summarize(history, self.FILES | under("apps", ledger(**POOL)) | copy)
         assert "QOS801" in text
         assert "No declared node" not in text
+
+    def test_are_not_listed_as_too_large(self, history):
+        pods = ledger(**POOL) | stateless("queue", "64Mi", "1Gi", **POOL)
+        text = summarize(history, self.FILES | under("apps", pods))
+        assert "QOS801 No declared node matches these pods, so the eviction order leaves" in text
+        assert "do not fit" not in text
+
+    def test_are_listed_apart_from_pods_that_may_be_too_large(self, history):
+        pods = ledger(**POOL) | stateless("queue", "64Mi", "1Gi", **POOL)
+        for name in ("train", "infer"):
+            pods[f"{name}.yaml"] = format_pod(name, limits="memory: 1Gi, example.com/gpu: 1")
+        output = history.commit(self.FILES | under("apps", pods)).run("check").stdout
+        [too_large] = (part for part in output.split("\n\n") if "requests do not fit" in part)
+        assert re.findall(r"apps/(\w+)\.yaml", too_large) == ["infer", "train"]
 
     @pytest.mark.parametrize(
         "other",
@@ -477,7 +506,7 @@ class TestMoveOfSharedPod:
 
 
 class TestLegends:
-    RANK = "A lower rank is evicted first. The ranks assume that every pod uses its limit"
+    RANK = "Smaller rank numbers are evicted first. The ranks assume that every pod uses its limit"
     SCORE = "A container with a higher `oom_score_adj` is OOM-killed sooner."
 
     def list_legends(self, history, base, head):

@@ -12,3 +12,5 @@ updates:
     cooldown: {default-days: 7}
     groups:
       python: {patterns: ["*"]}
+    ignore:
+      - dependency-name: twine # follows pypa/gh-action-pypi-publish

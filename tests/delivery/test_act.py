@@ -258,7 +258,7 @@ def test_release_builds_a_wheel_that_checks_the_examples(clone, run_workflow, so
         archive_metadata = files.extractfile(f"qoslint-{__version__}/PKG-INFO").read().decode()
     assert metadata.startswith("Metadata-Version: 2.4\n")
     assert archive_metadata.startswith("Metadata-Version: 2.4\n")
-    assert re.search(rf"(?s)twine check --strict \S*{wheel.name} \S*{archive.name}", result.log)
+    assert re.search(rf"twine check --strict \S*{wheel.name} \S*{archive.name}", result.log)
     assert "\npipx install qoslint\n" in metadata
     links = re.findall(r"\]\(([^)#]+)", metadata)
     prefix = re.compile(f"https://github.com/{REPOSITORY_NAME}/(?:blob|raw)/v{__version__}/")

@@ -88,6 +88,14 @@ def test_cluster_is_checked_once_even_if_it_omits_its_bootstrap(repository, reso
     assert get_limits(repository) == {"memory": "512Mi"}
 
 
+@pytest.mark.parametrize("path", ["clusters/prod", "clusters/prod/kustomization.yaml"])
+def test_configured_cluster_that_omits_its_bootstrap_keeps_its_pods(repository, path):
+    write_cluster(repository, "layers.yaml", flux("cluster", "clusters/prod") + LAYERS)
+    repository.write({".qoslint.yaml": f"{REMOTES}clusters: [{{name: live, paths: [{path}]}}]"})
+
+    assert list_pods(repository) == {"live": "web"}
+
+
 def test_cluster_that_is_the_base_of_another_stays_a_cluster(repository):
     def redirect(name, path):
         operation = {"op": "replace", "path": "/spec/path", "value": path}

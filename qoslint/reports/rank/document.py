@@ -159,10 +159,10 @@ class SortKeysJson(TypedDict):
 
 
 class RankingRowJson(SortKeysJson, UsageRangeJson):
-    """A ranked pod. Position 1 is evicted first."""
+    """A ranked pod."""
 
     position: int
-    """The rank in the scenario; 1 is evicted first. Tied pods share a rank."""
+    """The rank in the scenario. Smaller numbers are evicted first, and tied pods share a rank."""
     tie: bool
     """Whether another pod has the same rank."""
     fillsNode: bool

@@ -400,7 +400,7 @@ def cap_memory(maximum, default):
     return make_limit_range("caps", "shop", limits)
 
 
-def judge_admission(history, before, after, *deleted):
+def get_admission_severity(history, before, after, *deleted):
     """Return the severity of QOS003 for a change that gets a rejected pod admitted."""
     history.commit(before)
     assert [pod["status"] for pod in check(history)[1]["pods"]] == ["rejected"]
@@ -418,12 +418,15 @@ def judge_admission(history, before, after, *deleted):
 )
 def test_edit_that_only_gets_pods_admitted_is_a_note(history, before, after):
     files = {"api.yaml": format_workload("api", LARGE, namespace="shop"), "limits.yaml": before}
-    assert judge_admission(history, files, {"limits.yaml": after}) == "note"
+    assert get_admission_severity(history, files, {"limits.yaml": after}) == "note"
 
 
 def test_admission_with_a_lower_default_is_a_warning(history):
     files = {"api.yaml": WITH_SIDECAR, "limits.yaml": cap_memory("1Gi", "1Gi")}
-    assert judge_admission(history, files, {"limits.yaml": cap_memory("4Gi", "16Mi")}) == "warning"
+    assert (
+        get_admission_severity(history, files, {"limits.yaml": cap_memory("4Gi", "16Mi")})
+        == "warning"
+    )
 
 
 def test_admission_with_another_priority_is_a_warning(history):
@@ -443,7 +446,7 @@ def test_admission_with_a_lower_limit_for_the_whole_pod_is_a_warning(history):
 
     files = {"api.yaml": size_pod("8Gi"), "quota.yaml": QUOTA % "1Gi"}
     change = {"api.yaml": size_pod("2Gi"), "quota.yaml": QUOTA % "4Gi"}
-    assert judge_admission(history, files, change) == "warning"
+    assert get_admission_severity(history, files, change) == "warning"
 
 
 def test_admission_by_a_deletion_is_a_warning(history):
@@ -451,4 +454,4 @@ def test_admission_by_a_deletion_is_a_warning(history):
         "api.yaml": format_workload("api", LARGE, namespace="shop"),
         "quota.yaml": QUOTA % "1Gi",
     }
-    assert judge_admission(history, files, {}, "quota.yaml") == "warning"
+    assert get_admission_severity(history, files, {}, "quota.yaml") == "warning"

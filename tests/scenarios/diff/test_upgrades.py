@@ -436,9 +436,9 @@ SMALL = {"resources": {"limits": {"memory": "192Mi"}}}
 LARGE = {"resources": {"limits": {"memory": "1Gi"}}}
 
 
-def wrapper(version, values, *other_dependencies, server_version="7.0.0"):
+def wrapper(version, values, *other_dependencies, server_version="7.0.0", **fields):
     """Return a chart without templates, which passes values to its dependency `server`."""
-    dependencies = [{"name": "server", "version": server_version}, *other_dependencies]
+    dependencies = [{"name": "server", "version": server_version, **fields}, *other_dependencies]
     metadata = {"apiVersion": "v2", "name": "db", "version": version, "dependencies": dependencies}
     server = f"apiVersion: v2\nname: server\nversion: {server_version}\n"
     return {
@@ -475,6 +475,11 @@ def test_new_values_and_version_of_a_wrapper_are_no_upgrade(history, upgrade):
             wrapper("1.0.0", LARGE),
             wrapper("1.0.1", SMALL) | {"vendor/db/charts/server/values.yaml": "replicas: 1"},
             id="file of the dependency",
+        ),
+        pytest.param(
+            wrapper("1.0.0", LARGE),
+            wrapper("1.0.1", SMALL, condition="server.enabled"),
+            id="condition of the dependency",
         ),
     ],
 )

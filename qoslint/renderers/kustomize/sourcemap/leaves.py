@@ -105,7 +105,7 @@ class InputLeaf:
     def key(self) -> str:
         """The field's key or, in a JSON patch, the key that the operation sets."""
         if self.path[-1:] == ("value",):
-            return get_last_key(_parse_patch_pointer(self))
+            return get_last_key(parse_patch_pointer(self))
         return get_last_key(self.path)
 
     @property
@@ -113,7 +113,7 @@ class InputLeaf:
         """The path in the object. In a JSON patch, that starts with the operation's `path`."""
         if self.path[1:2] != ("value",) or not isinstance(self.path[0], int):
             return self.path
-        return (*_parse_patch_pointer(replace(self, path=self.path[:2])), *self.path[2:])
+        return (*parse_patch_pointer(replace(self, path=self.path[:2])), *self.path[2:])
 
     @property
     def is_structural(self) -> bool:
@@ -229,7 +229,7 @@ def _may_be_yaml(text: str) -> bool:
     return text.lstrip().startswith(("{", "[")) or ": " in text
 
 
-def _parse_patch_pointer(leaf: InputLeaf) -> FieldPath:
+def parse_patch_pointer(leaf: InputLeaf) -> FieldPath:
     """Return the target path of the enclosing JSON patch operation (RFC 6902)."""
     operation = get_at_path(leaf.source.document.data, leaf.path[:-1])
     steps = get_str(operation, "path").split("/")

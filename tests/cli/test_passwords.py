@@ -7,12 +7,15 @@ import json
 import os
 import random
 import string
+import subprocess
 from textwrap import indent
 
 import pytest
 
 from qoslint.reports.check.registry import FORMATS
 from tests.builders import pod
+from tests.places import layouts
+from tests.places.layouts import nest
 
 MARKER = "Zq7marker9X"
 SEEDS = range(int(os.environ.get("QOSLINT_TEST_PASSWORD_SEEDS", "6")))
@@ -107,8 +110,8 @@ def collect_reports(qoslint, directory, *arguments):
     return {**reports, "console": result.stdout + result.stderr, "html": page.stdout + page.stderr}
 
 
-def list_leaks(reports):
-    return [name for name, text in reports.items() if MARKER in text]
+def list_leaks(reports, marker=MARKER):
+    return [name for name, text in reports.items() if marker in text]
 
 
 @pytest.mark.parametrize("seed", SEEDS)
@@ -119,6 +122,62 @@ def test_syntax_error_prints_no_value(qoslint, repository, tmp_path_factory, pla
     reports = collect_reports(qoslint, tmp_path_factory.mktemp("reports"))
     assert "QOS901" in reports["concise"] or "Not checked" in reports["concise"], block
     assert list_leaks(reports) == [], reports["console"]
+
+
+SHAPES = ("blorfy", "notarealword", "fake.pass1", "fake/pass1", "fake-otter-lamp", "9fc0ffee7bad")
+"""These also look like names. The other shapes are passwords under any key."""
+OTHER_SHAPES = (MARKER, "48151623429a!", "w!Rj3mock#5&q", "Made Up, Really!")
+KEYS = ("password", "dsn", "pw", "username", "host")
+NAME_KEYS = ("name", "tag", "image", "path")
+FAILURES = {
+    "schema": ("'VALUE'", "chart/values.schema.json", '{"properties": {"KEY": {"pattern": "^$"}}}'),
+    "range": ("'VALUE'", "chart/templates/a.yaml", "{{ range .Values.KEY }}{{ end }}"),
+    "tpl": ("'VALUE{{ .Release.Name }'", "chart/templates/a.yaml", "# {{ tpl .Values.KEY . }}"),
+    "fail": ("'VALUE'", "chart/templates/a.yaml", '{{ fail (cat "weak" .Values.KEY) }}'),
+    "alias": ("*VALUE", "chart/templates/a.yaml", ""),
+    "syntax": ("@VALUE", "chart/templates/a.yaml", ""),
+}
+LOCAL_CHART = (
+    "chart: {spec: {chart: chart, sourceRef: "
+    "{kind: GitRepository, name: flux-system, namespace: flux-system}}}\n"
+)
+
+
+def build_release(fields, more=""):
+    release = layouts.format_release(LOCAL_CHART + fields)
+    return {**layouts.build_flux("apps"), "apps/web.yaml": release + more}
+
+
+def build_secret(values):
+    data = nest("stringData:", nest("values.yaml: |", values))
+    return build_release(layouts.FROM_SECRET, layouts.format_object("v1", "Secret", data))
+
+
+HOLDERS = {
+    "defaults": lambda values: {"chart/values.yaml": values},
+    "release": lambda values: build_release(nest("values: ", values)),
+    "secret": build_secret,
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("failure", FAILURES)
+@pytest.mark.parametrize("holder", HOLDERS)
+def test_failure_prints_no_value_of_any_shape_or_key(
+    qoslint, repository, tmp_path_factory, holder, failure, seed
+):
+    rng = random.Random(f"{holder} {failure} {seed}")
+    key, marker = rng.choice(KEYS + NAME_KEYS), rng.choice(SHAPES + OTHER_SHAPES)
+    if failure == "fail" and holder != "secret" and key in NAME_KEYS:
+        marker = rng.choice(OTHER_SHAPES)  # A chart may print a name.
+    value, file, text = FAILURES[failure]
+    values = f"small: &small 1\n{key}: {value.replace('VALUE', marker)}\n"
+    files = {file: text.replace("KEY", key), **HOLDERS[holder](values)}
+    repository.write({"other.yaml": pod("other"), **CHART, **files})
+    reports = collect_reports(qoslint, tmp_path_factory.mktemp("reports"))
+    assert "QOS901" in reports["concise"] or "Not checked" in reports["concise"], values
+    assert list_leaks(reports, marker) == [], reports["console"]
 
 
 SCHEMA = {"properties": {"dsn": {"pattern": "^[a-z]+$"}}}
@@ -137,6 +196,16 @@ JSON_PATCH = f"patches:\n- patch: |\n    - {{op: add, path: /spec/dsn, value: {M
             {"kustomization.yaml": f"resources:\n- https://bot:{MARKER}@git.example/a.git//b\n"},
             "@git.example/a.git",
             id="token in a URL",
+        ),
+        pytest.param(
+            {"kustomization.yaml": f"configMapGenerator:\n- name: a\n  files: [pw={MARKER}]\n"},
+            "missing file of a ConfigMap or Secret generator",
+            id="literal as a file",
+        ),
+        pytest.param(
+            {"pod.yaml": pod("web", f"\n        limits:\n          dbPassword: {MARKER}")},
+            "Move `dbPassword` out of `resources`",
+            id="indented under limits",
         ),
     ],
 )
@@ -169,3 +238,43 @@ def test_shortened_excerpt_points_at_the_column(qoslint, repository, line, colum
         f"  --> pod.yaml:10:{column}\n10 | {shown}\n   | {'^'.rjust(column)}\n"
         in qoslint("check").stdout
     )
+
+
+def test_second_hidden_file_of_a_generator_is_a_new_gap(qoslint, repository):
+    text = "resources: [pod.yaml]\nsecretGenerator:\n- name: a\n  files: [pw=%s]\n"
+    repository.write({"pod.yaml": pod("web"), "kustomization.yaml": text % MARKER}).commit()
+    repository.write({"kustomization.yaml": text % "Kp4fake8Tw"})
+    result = qoslint("check", "--since=HEAD", "--require-complete")
+    assert result.returncode == 1
+    assert "Kp4fake8Tw" not in result.stdout + result.stderr
+
+
+def apply_diff(repository, diff):
+    command = ["git", "apply"]
+    return subprocess.run(command, cwd=repository.root, input=diff.encode(), check=False).returncode
+
+
+def test_preview_narrows_its_context_and_still_applies(qoslint, repository):
+    block = "\n        requests:\n          memory: 200m\n      env:\n      - value: "
+    file = repository.write_file("pod.yaml", pod("web", block + MARKER))
+    preview = qoslint("check", "--fix", "--dry-run")
+    assert MARKER not in preview.stdout + preview.stderr
+    assert apply_diff(repository, preview.stdout) == 0
+    assert "memory: 200Mi" in file.read_text()
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        pod("web", f"{{requests: {{memory: 200m}}}}\n      args: [--dsn={MARKER}]"),
+        "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec: {containers: [{name: a, "
+        f"image: a, args: [{MARKER}], resources: {{requests: {{memory: 200m}}}}}}]}}\n",
+    ],
+    ids=["next line", "same line"],
+)
+def test_preview_with_a_masked_value_says_that_it_does_not_apply(qoslint, repository, text):
+    repository.write({"pod.yaml": text})
+    preview = qoslint("check", "--fix", "--dry-run")
+    assert MARKER not in preview.stdout + preview.stderr
+    assert "{memory: 200Mi}" in preview.stdout
+    assert "so `git apply` rejects it" in preview.stderr

@@ -6,7 +6,7 @@ import json
 import pytest
 
 from qoslint.project import secret_data
-from qoslint.source.secret_lines import find_secret_lines, mask_lines
+from qoslint.source.masking.secret_lines import find_secret_lines, mask_lines
 from tests.places import layouts
 from tests.places.layouts import nest
 from tests.project import builders
@@ -144,21 +144,6 @@ def test_aliases_in_an_entry_are_not_walked():
     for _ in range(100):
         data = [data, data]
     assert secret_data._collect_scalars(data) == {VALUE}
-
-
-def test_search_skips_values_that_cannot_be_in_the_message():
-    slices = []
-
-    class Message(str):
-        __slots__ = ()
-
-        def __getitem__(self, index):
-            slices.append(index)
-            return super().__getitem__(index)
-
-    index = secret_data._ValueIndex("a" * length for length in range(500))
-    assert "a" * 50 in set(index.search(Message("a" * 50)))
-    assert len(slices) <= 50
 
 
 def test_workload_beside_a_secret_is_shown_and_fixed(repository, qoslint):

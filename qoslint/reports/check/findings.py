@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import json
-import re
 import struct
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -119,14 +118,6 @@ def make_line_lookup(texts: SourceTextLookup) -> LineLookup:
         return LineIndex(texts(file) or "")
 
     return get_lines
-
-
-_PRIVATE_FIELD = re.compile(r"(?:^|\.)(?:env|args|command|data|stringData)\b")
-
-
-def has_private_field(finding: Finding) -> bool:
-    """Return whether a finding is about free text, whose source line can hold a password."""
-    return bool(_PRIVATE_FIELD.search(finding.field))
 
 
 def format_location(location: Location) -> str:

@@ -20,7 +20,7 @@ from qoslint.reports.check.findings import (
     prepare_findings,
     to_utf8_column,
 )
-from qoslint.source.secret_lines import is_masked
+from qoslint.source.masking.secret_lines import is_masked
 
 _SEVERITIES = {Severity.ERROR: "ERROR", Severity.WARNING: "WARNING", Severity.NOTE: "INFO"}
 

@@ -5,11 +5,12 @@ from rich.cells import cell_len
 
 from qoslint.core.span import Position, Span
 from qoslint.reports.check.text import build_excerpt
+from qoslint.source.masking.excerpts import MaskedLine
 
 
 def underline(line, first, last, max_width=40, last_line=1):
     span = Span(Position(1, first), Position(last_line, last))
-    excerpt = build_excerpt(line, span, max_width)
+    excerpt = build_excerpt(MaskedLine(line), span, max_width)
     assert cell_len(excerpt.text) <= max_width
     return excerpt.text, excerpt.text[excerpt.indent : excerpt.indent + excerpt.carets]
 
@@ -23,7 +24,7 @@ def test_a_tab_before_the_span_takes_four_columns():
 
 
 def test_wide_characters_before_the_span_take_two_columns():
-    excerpt = build_excerpt("名前: 2Gi", Span(Position(1, 5), Position(1, 8)), 40)
+    excerpt = build_excerpt(MaskedLine("名前: 2Gi"), Span(Position(1, 5), Position(1, 8)), 40)
     assert (excerpt.indent, excerpt.carets) == (6, 3)
 
 
@@ -40,7 +41,7 @@ def test_an_empty_span_has_one_caret():
 
 
 def test_span_past_line_end_has_one_caret():
-    excerpt = build_excerpt("abc", Span(Position(1, 99), Position(1, 120)), 40)
+    excerpt = build_excerpt(MaskedLine("abc"), Span(Position(1, 99), Position(1, 120)), 40)
     assert (excerpt.indent, excerpt.carets) == (3, 1)
 
 
@@ -66,7 +67,7 @@ def test_exactly_fitting_line_is_not_clipped():
 
 def test_wide_characters_are_clipped_to_width():
     line = "日" * 300
-    excerpt = build_excerpt(line, Span(Position(1, 150), Position(1, 151)), 40)
+    excerpt = build_excerpt(MaskedLine(line), Span(Position(1, 150), Position(1, 151)), 40)
     assert cell_len(excerpt.text) <= 40
     assert excerpt.carets == 2
 

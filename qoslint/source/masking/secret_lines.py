@@ -42,10 +42,10 @@ def find_secret_lines(text: str) -> set[int]:
         if not (has_secret or _GENERATOR_KEY.search(document.text)):
             continue
         lines = list(enumerate(split_lines(document.text), document.line))
-        data = _select_blocks(_select_mappings(lines, _SECRET_KIND), _DATA_KEY)
-        data += _select_blocks(_select_blocks(lines, _GENERATOR_KEY), _DATA_KEY)
+        data = select_blocks(_select_mappings(lines, _SECRET_KIND), _DATA_KEY)
+        data += select_blocks(select_blocks(lines, _GENERATOR_KEY), _DATA_KEY)
         if has_secret:
-            data += _select_blocks(_select_mappings(lines, _DATA_POINTER), _VALUE_KEY)
+            data += select_blocks(_select_mappings(lines, _DATA_POINTER), _VALUE_KEY)
         found.update(number for number, _ in data)
         if scan_kind(document.text) == "Secret":
             found.update(_iter_other_fields(lines))
@@ -55,7 +55,7 @@ def find_secret_lines(text: str) -> set[int]:
 def is_last_line_in_generator(lines: Iterable[str]) -> bool:
     """Return whether the first lines of a kustomization end inside its `secretGenerator`."""
     numbered = list(enumerate(lines))
-    return _select_blocks(numbered, _GENERATOR_KEY)[-1:] == numbered[-1:]
+    return select_blocks(numbered, _GENERATOR_KEY)[-1:] == numbered[-1:]
 
 
 def _match_entry(line: str) -> re.Match[str]:
@@ -64,7 +64,7 @@ def _match_entry(line: str) -> re.Match[str]:
     return entry
 
 
-def _select_blocks(lines: _NumberedLines, key: re.Pattern[str]) -> _NumberedLines:
+def select_blocks(lines: _NumberedLines, key: re.Pattern[str]) -> _NumberedLines:
     """Return each line with a key, and those up to the next key that is not indented further."""
     selected, key_column = [], None
     for number, line in lines:

@@ -11,7 +11,11 @@ model-labelled verdicts in ecosystem.json:
     irrelevant   it is broken as written, but is not deployed that way
     incomplete   it appears only in a copy that lacks large files
 
-The exit status is 1 if a run or a clone fails, or an error is false, is lost or has no verdict.
+`clusters` in ecosystem.json has the number of pods in each cluster or environment of a repository.
+The script prints each number that differs in the report of the new version.
+
+The exit status is 1 if a run or a clone fails, if such a number differs, or if an error is false,
+is lost or has no verdict.
 """
 
 from __future__ import annotations
@@ -30,7 +34,7 @@ from typing import Any, NamedTuple
 _Json = dict[str, Any]
 
 _TIMEOUT_SECONDS = 900
-_FAULTS = ("failed", "false", "lost", "without a verdict")
+_FAULTS = ("failed", "false", "lost", "without a verdict", "other clusters")
 _MISSING_REQUESTS = ("QOS103", "QOS104", "QOS111")
 
 
@@ -138,6 +142,19 @@ def iter_verdicts(entry: _Json, report: _Json | None) -> Iterator[tuple[str, str
             yield "lost", key
 
 
+def count_pods(report: _Json) -> Counter[str]:
+    """Return the number of pods in each cluster that has any, whatever their status."""
+    return Counter(pod["cluster"] for pod in report["pods"])
+
+
+def iter_cluster_differences(entry: _Json, report: _Json) -> Iterator[str]:
+    """Yield a line for each cluster that has another number of pods than the entry records."""
+    recorded, found = Counter(entry.get("clusters", {})), count_pods(report)
+    for name in sorted(recorded.keys() | found.keys()):
+        if found[name] != recorded[name]:
+            yield f"the number of pods in {name} is {found[name]}, not {recorded[name]}"
+
+
 def has_notable_finding(report: _Json) -> bool:
     """Return whether there is an error, or a warning beyond missing requests and unread input."""
     for finding in report["findings"]:
@@ -185,6 +202,9 @@ def main() -> int:
         old_seconds += old.cpu_seconds
         new_seconds += new.cpu_seconds
         verdicts = sorted(set(iter_verdicts(entry, new.report)))
+        if new.report:
+            for difference in iter_cluster_differences(entry, new.report):
+                verdicts.append(("other clusters", difference))
         totals.update({verdict for verdict, _ in verdicts})
         if new.report and not has_notable_finding(new.report):
             totals["nothing beyond missing requests"] += 1

@@ -72,6 +72,18 @@ def require_variable(name):
     return require(os.environ.get(name), f"${name}")
 
 
+@pytest.fixture(params=["embedded", "helm-3", "helm-4"])
+def each_renderer(request, monkeypatch, tmp_path_factory):
+    """Run a test with the embedded renderers, and with each real Helm beside a real Kustomize."""
+    programs = tmp_path_factory.mktemp("renderers")
+    if request.param != "embedded":
+        helm = Path(require_variable("QOSLINT_TEST_RENDERERS"), request.param)
+        kustomize = Path(require_variable("QOSLINT_TEST_ARGOCD"), "kustomize")
+        (programs / "helm").symlink_to(helm.resolve())
+        (programs / "kustomize").symlink_to(kustomize.resolve())
+    monkeypatch.setenv("QOSLINT_RENDERER_PATH", str(programs))
+
+
 def write_python_program(path, code):
     """Write an executable script. A shell starts Python, because `#!` allows no space in a path."""
     path.write_text(f'#!/bin/sh\nexec {PYTHON} -c {shlex.quote(code)} "$@"\n', "utf-8")

@@ -151,7 +151,6 @@ HELM_VALUES = {
         helm(apiVersions=["example.org/v1"]),
         chart(name='web-{{ .Capabilities.APIVersions.Has "apps/v1/Deployment" }}'),
         {"web-false": DEFAULT},
-        difference="qoslint adds `apiVersions` to those of the cluster.",
     ),
     "local-dependency": Scenario(
         helm(valuesObject={"cache": {"resources": requests("201Mi")}}),
@@ -718,7 +717,6 @@ APPLICATION_SETS = {
         ),
         chart(),
         {"web": requests("201Mi")},
-        difference="qoslint merges the `valuesObject` of the two templates.",
     ),
     "merge-generator": Scenario(
         application_set(

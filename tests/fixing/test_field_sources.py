@@ -165,7 +165,7 @@ class TestInflatedCharts:
             name: web
             releaseName: b
         """
-        assert place(files, "b") is None
+        assert place(files, "b") == ("app/b.yaml", f"valuesInline.{KEY}")
 
     def test_same_name_in_another_chart_is_another_workload(self, place):
         entries = "[{name: web, releaseName: a}, {name: db, releaseName: a}]"

@@ -139,3 +139,8 @@ def test_embedded_helm_writes_no_bytecode():
     )
 
     assert output.strip() == b"True"
+
+
+def test_version_without_a_patch_number_is_accepted(tmp_path):
+    write_fake_helm(tmp_path, "3.14")
+    assert find_renderer_in("path", NOWHERE, str(tmp_path)).version == "3.14"

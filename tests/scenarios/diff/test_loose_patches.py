@@ -1,4 +1,4 @@
-"""A Flux Kustomization without `path`, `interval` and `prune`, which may be a patch."""
+"""A Flux Kustomization without `path` and a required field, which may be a patch."""
 
 import pytest
 
@@ -63,10 +63,17 @@ def test_excluding_the_patch_removes_the_entry(history):
     assert history.status("check", "--require-complete") == 0
 
 
-@pytest.mark.parametrize("field", ["path: ./", "interval: 10m", "prune: false"])
-def test_one_of_the_fields_makes_it_a_kustomization(history, field):
+@pytest.mark.parametrize("fields", ["path: ./", "interval: 10m\n  prune: false"])
+def test_path_or_all_required_fields_make_it_a_kustomization(history, fields):
+    history.commit({PATCH: f"{HEADER % 'any'}  {fields}\n"})
+    assert "probably a patch" not in " ".join(history.run("check", "-v").stdout.split())
+
+
+@pytest.mark.parametrize("field", ["interval: 10m", "prune: false"])
+def test_patch_with_only_some_required_fields_deploys_nothing(history, field):
     history.commit({PATCH: f"{HEADER % 'any'}  {field}\n"})
-    assert "probably a patch" not in history.run("check", "-v").stdout
+    assert list_errors(history) == []
+    assert "probably a patch" in " ".join(history.run("check", "-v").stdout.split())
 
 
 @pytest.mark.parametrize(

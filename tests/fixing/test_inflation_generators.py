@@ -2,6 +2,7 @@
 
 import pytest
 
+from qoslint.source.document import load_yaml
 from tests.fixing.builders import chart
 from tests.usage.snapshot.builders import PEAK
 
@@ -33,6 +34,16 @@ def make_project(place, memory):
 def test_request_is_resized_where_it_is_written(resize, place):
     changed, _ = resize(make_project(place, "100Mi"), {"shop/a": PEAK})
     assert changed == {place: make_project(place, "464Mi")[place]}
+
+
+def test_default_of_the_chart_is_overridden_in_the_generator(resize):
+    files = make_project("app/config/web.yaml", "100Mi")
+    files["app/config/web.yaml"] = GENERATOR + 'repo: "https://charts.example"\n'
+    files["app/charts/web/values.yaml"] = VALUES % "100Mi"
+    changed, _ = resize(files, {"shop/a": PEAK})
+    assert list(changed) == ["app/config/web.yaml"]
+    values = load_yaml(changed["app/config/web.yaml"])["valuesInline"]
+    assert values == load_yaml(VALUES % "464Mi")
 
 
 @pytest.mark.parametrize("place", ["app/config/web.yaml", "app/values.yaml"])

@@ -56,11 +56,11 @@ def test_archived_bootstrap_adds_no_copy_of_a_pod(repository):
 def test_kustomization_beside_the_synced_directory_makes_no_second_cluster(repository):
     files = {
         ".qoslint.yaml": REMOTES,
-        "clusters/eu/apps/old/ks.yaml": flux("old", "clusters/${SITE}/apps/old/app"),
-        "clusters/eu/apps/old/app/pod.yaml": sized_pod("old"),
+        "clusters/eu/apps/db/ks.yaml": flux("db", "clusters/${SITE}/apps/db/app"),
+        "clusters/eu/apps/db/app/pod.yaml": sized_pod("db"),
     }
     for name in ("eu", "us"):
         root = flux("root", f"clusters/{name}/flux")
         files[f"clusters/{name}/flux/sync.yaml"] = SOURCE % "" + root + flux("apps", f"apps/{name}")
         files[f"apps/{name}/web.yaml"] = sized_pod("web")
-    assert list_pods(repository.write(files)) == {"eu": "web", "us": "web", "standalone/eu": "old"}
+    assert list_pods(repository.write(files)) == {"eu": "web", "us": "web", "standalone/eu": "db"}

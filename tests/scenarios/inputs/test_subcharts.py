@@ -3,11 +3,19 @@
 import pytest
 
 from tests.renderers.conftest import package_chart
+from tests.scenarios.builders import shop_workload
 from tests.scenarios.inputs.builders import REMOTES, app, get_limits, sized_pod
 
 pytestmark = pytest.mark.slow
 
 REMOTE = "{name: db, version: 1.0.0, repository: 'https://charts.example', condition: db.enabled}"
+LOCAL = "{name: db, version: 1.0.0, repository: 'file://../db', condition: db.enabled}"
+QUOTA = """\
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: budget, namespace: shop}
+spec: {hard: {pods: 3}}
+"""
 
 
 def make_chart(directory, dependency="", template=None):
@@ -27,10 +35,9 @@ def list_names(repository):
 class TestDisabledSubchart:
     @pytest.fixture
     def files(self):
-        dependency = "{name: db, version: 1.0.0, repository: 'file://../db', condition: db.enabled}"
         return {
             ".qoslint.yaml": "nodes: [eks/m6i.large]",
-            **make_chart("helm/web", dependency),
+            **make_chart("helm/web", LOCAL),
             **make_chart("helm/db"),
             "helm/web/values-dev.yaml": "db: {enabled: true}",
             "helm/web/values-prod.yaml": "db: {enabled: false}",
@@ -41,6 +48,23 @@ class TestDisabledSubchart:
         assert "shop/web" in ranking
         assert "shop/db" not in ranking
         assert "shop/db" in run_text("rank", files, "--cluster=dev")
+
+    @pytest.mark.parametrize(
+        ("template", "is_ranked"),
+        [(sized_pod("web"), False), ('{{ include "cache.name" . }}', True)],
+        ids=["partly rendered", "not rendered"],
+    )
+    def test_parent_that_lacks_a_remote_dependency(self, run_text, files, template, is_ranked):
+        files |= make_chart("helm/web", f"{LOCAL}, {REMOTE.replace('db', 'cache')}", template)
+        files["prod/pod.yaml"] = sized_pod("api")
+        assert ("shop/db" in run_text("rank", files, "--cluster=prod")) is is_ranked
+
+    def test_new_remote_dependency_does_not_bring_it_into_a_quota(self, history, files):
+        files["helm/db/templates/pod.yaml"] = shop_workload("db", replicas=5)
+        files["prod/quota.yaml"] = QUOTA
+        history.commit(files)
+        history.commit(make_chart("helm/web", f"{LOCAL}, {REMOTE.replace('db', 'cache')}"))
+        assert history.status("check", "--since=HEAD~1") == 0
 
     def test_is_still_checked(self, repository, files):
         files["helm/web/values-dev.yaml"] = "db: {enabled: false}"

@@ -20,7 +20,10 @@ from qoslint.core.span import split_lines
 from qoslint.source.stream import scan_kind, split_documents
 
 _MASK = "*"
-_SECRET_KIND = re.compile(r"""(?:\b|\\n)kind["'\\]*+ *+:[ "'\\]*+Secret(?:Generator)?\b""")
+# The leading literal makes the search fast, and every plain manifest is searched.
+_SECRET_KIND = re.compile(
+    r"""kind(?:(?<!\wkind)|(?<=\\nkind))["'\\]*+ *+:[ "'\\]*+Secret(?:Generator)?\b"""
+)
 _GENERATOR_KEY = re.compile(r"""\bsecretGenerator["']? *+:""", re.IGNORECASE)
 _DATA_KEY = re.compile(r"""(?:\b|\\n)(?:data|stringData|(?i:literals))["'\\]*+ *+:""")
 _DATA_POINTER = re.compile(r"""\bpath["'\\]*+:[ "'\\]*+/(?:data|stringData)\b""")

@@ -41,6 +41,11 @@ class NamespaceScope:
     invalid: tuple[InvalidScopeObject, ...] = ()
     """The objects excluded from the scope."""
 
+    @property
+    def objects(self) -> tuple[KubeObject, ...]:
+        """The objects that apply."""
+        return (*self.limit_ranges, *self.quotas, *self.priority_classes, *self.runtime_classes)
+
     def resolve_cause(self, cause: AdmissionCause) -> KubeObject:
         """Return the object that `cause` refers to."""
         by_kind = {

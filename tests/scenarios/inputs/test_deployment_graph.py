@@ -237,22 +237,24 @@ def test_failed_target_may_define_the_missing_class(repository):
     assert list_rules(repository) == ["QOS901"]
 
 
-@pytest.mark.parametrize("spec", ["{replicas: 3}", "{template: {spec: {containers: [{name: c}]}}}"])
 @pytest.mark.parametrize(
-    ("option", "annotation", "expected"),
+    ("spec", "severity"),
     [
-        ("", "", ["QOS213"]),
-        ("ServerSideApply=true", "", []),
-        ("", "argocd.argoproj.io/sync-options: ServerSideApply=true", []),
-        ("", "kustomize.toolkit.fluxcd.io/ssa: merge", []),
-        (
-            "ServerSideApply=true",
-            "argocd.argoproj.io/sync-options: ServerSideApply=false",
-            ["QOS213"],
-        ),
+        ("{replicas: 3}", Severity.WARNING),
+        ("{template: {spec: {containers: [{name: c}]}}}", Severity.ERROR),
     ],
 )
-def test_partial_apply(repository, spec, option, annotation, expected):
+@pytest.mark.parametrize(
+    ("option", "annotation", "is_reported"),
+    [
+        ("", "", True),
+        ("ServerSideApply=true", "", False),
+        ("", "argocd.argoproj.io/sync-options: ServerSideApply=true", False),
+        ("", "kustomize.toolkit.fluxcd.io/ssa: merge", False),
+        ("ServerSideApply=true", "argocd.argoproj.io/sync-options: ServerSideApply=false", True),
+    ],
+)
+def test_partial_apply(repository, spec, severity, option, annotation, is_reported):
     metadata = f"{{name: x, annotations: {{{annotation}}}}}"
     repository.write(
         {
@@ -260,7 +262,9 @@ def test_partial_apply(repository, spec, option, annotation, expected):
             "x/x.yml": f"apiVersion: apps/v1\nkind: Deployment\nmetadata: {metadata}\nspec: {spec}",
         }
     )
-    assert list_rules(repository) == expected
+    findings = [item for item in repository.check().findings if item.severity >= Severity.WARNING]
+    expected = {("QOS213", severity)} if is_reported else set()
+    assert {(item.rule, item.severity) for item in findings} == expected
 
 
 @pytest.mark.parametrize("spec", ["{replicas: 3}", "{template: {spec: {containers: [{name: c}]}}}"])

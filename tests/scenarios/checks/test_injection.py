@@ -2,6 +2,7 @@
 
 import pytest
 
+from qoslint.core.findings import Severity
 from qoslint.core.schema import validate_json
 
 POD = """\
@@ -202,3 +203,76 @@ spec:
     repository.write({".qoslint.yaml": config, "a.yaml": pod, "b.yaml": collector})
     ((pod_facts,),) = (cluster["pods"] for cluster in repository.facts()["clusters"])
     assert pod_facts["qosClasses"] == ["Burstable"]
+
+
+MESHED = """\
+apiVersion: v1
+kind: Pod
+metadata:
+  name: app
+  labels: {sidecar.istio.io/inject: "true"}
+  annotations: {%s}
+spec:
+  containers: [{name: app, image: i, resources: {limits: {cpu: 500m, memory: 1Gi}}}]
+"""
+CPU_MAXIMUM = LIMIT_RANGE.replace("default: {cpu: 100m, memory: 64Mi}", "max: {cpu: 1}")
+CPU_QUOTA = "apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: a}\nspec: {hard: {%s}}\n"
+ISTIO_OPERATOR = """\
+apiVersion: install.istio.io/v1alpha1
+kind: IstioOperator
+metadata: {name: mesh, namespace: istio-system}
+spec: {values: {global: {proxy: {resources: {limits: {cpu: %s}}}}}}
+"""
+OWN_PROFILE = """\
+injectors:
+  - name: istio
+    selection: [{inject: true, labels: [sidecar.istio.io/inject=true]}]
+    containers: [{name: istio-proxy, in: containers, resources: {limits: {cpu: %s}}}]
+"""
+
+
+def list_injection_errors(repository, files):
+    defaults = {".qoslint.yaml": "injectors: [istio]", "a.yaml": MESHED % "", "b.yaml": CPU_MAXIMUM}
+    findings = repository.write(defaults | files).check().findings
+    return [item for item in findings if (item.rule, item.severity) == ("QOS154", Severity.ERROR)]
+
+
+@pytest.mark.parametrize(
+    ("files", "default"),
+    [
+        ({}, "Istio injects: limits.cpu 2"),
+        ({"b.yaml": CPU_MAXIMUM.replace("Container", "Pod")}, "Istio injects: limits.cpu 2"),
+        ({"b.yaml": CPU_QUOTA % "requests.cpu: 550m"}, "Istio injects: requests.cpu 100m"),
+        (
+            {
+                ".qoslint.yaml": "injectors: [linkerd]",
+                "a.yaml": MESHED % "linkerd.io/inject: enabled",
+                "b.yaml": CPU_QUOTA % "requests.cpu: 8",
+            },
+            "Linkerd injects: no requests.cpu",
+        ),
+    ],
+    ids=["container", "pod", "quota", "no value"],
+)
+def test_rejection_names_the_default_size_that_it_rests_on(repository, files, default):
+    errors = list_injection_errors(repository, files)
+    assert errors
+    for error in errors:
+        assert f"qoslint assumed the upstream default for what {default}." in error.help
+        assert "profile under `injectors` in .qoslint.yaml" in error.help
+
+
+@pytest.mark.parametrize(
+    ("file", "text"),
+    [
+        ("a.yaml", MESHED % "sidecar.istio.io/proxyCPULimit: '%s'"),
+        ("mesh.yaml", ISTIO_OPERATOR),
+        (".qoslint.yaml", OWN_PROFILE),
+    ],
+    ids=["annotation", "installation", "own profile"],
+)
+def test_stated_size_replaces_the_default(repository, file, text):
+    assert list_injection_errors(repository, {file: text % 1}) == []
+    errors = list_injection_errors(repository, {file: text % 3})
+    assert errors
+    assert not any("upstream default" in error.help for error in errors)

@@ -145,9 +145,22 @@ def test_key_of_the_pipeline_does_not_excuse_an_unrelated_rejection(repository, 
 
 
 @pytest.mark.parametrize("config", [{}, leave_to_pipeline("tag")], ids=["unlisted", "listed"])
-def test_missing_value_in_a_label_has_one_verdict_with_and_without_set(list_pods, config):
-    template = WEB.replace("{labels: {app: a", '{labels: {v: "{{ required "tag" .Values.tag }}"')
-    assert list_pods(build_chart(template) | config) == ["web"]
+@pytest.mark.parametrize(
+    ("labels", "status"),
+    [
+        pytest.param('app: a, v: "{{ required `tag` .Values.tag }}"', 0, id="whole"),
+        pytest.param('app: a, v: "{{ required `tag` .Values.tag | trunc 4 }}"', 0, id="shortened"),
+        pytest.param('v: "{{ required `tag` .Values.tag }}"', 1, id="the selector differs"),
+    ],
+)
+def test_missing_value_in_a_label_has_one_verdict_with_and_without_set(
+    qoslint, repository, config, labels, status
+):
+    template = WEB.replace("{labels: {app: a", "{labels: {" + labels)
+    repository.write(build_chart(template) | config)
+    result = qoslint("check")
+    assert result.returncode == status
+    assert ("QOS213" in result.stdout) == bool(status)
 
 
 def test_list_in_the_defaults_is_not_replaced(list_pods):

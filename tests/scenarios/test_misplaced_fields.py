@@ -321,3 +321,55 @@ def test_misnamed_container_of_an_operator_lacks_an_image(repository, fields, is
     text = custom("kibana.k8s.elastic.co/v1", "Kibana", spec % fields)
     messages = [item.message for item in find(repository, text, "QOS904")]
     assert any("containers[0].image is required" in item for item in messages) == is_reported
+
+
+STATEFUL_SET = """\
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec:
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec:
+      containers: [{name: db, image: db}]
+"""
+CLAIM = "{metadata: {name: data}, spec: {resources: {requests: {storage: 1Gi}}, %s}}"
+SIZE = "resources: {limits: {memory: 1Gi}}"
+CLASS = "priorityClassName: high"
+
+
+def format_volume(source):
+    return f"{STATEFUL_SET}      volumes: [{{name: data, {source}}}]\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "field"),
+    [
+        (f"{STATEFUL_SET}  volumeClaimTemplates: [{CLAIM % CLASS}]\n", "spec.priorityClassName"),
+        (
+            STATEFUL_SET.replace("selector: {", f"selector: {{{CLASS}, "),
+            "selector.priorityClassName",
+        ),
+        (format_volume(f"csi: {{driver: a, {CLASS}}}"), "csi.priorityClassName"),
+        (format_volume(f"ephemeral: {{{SIZE}}}"), "ephemeral.resources"),
+        (f"{POD}      env: [{{name: A, valueFrom: {{{SIZE}}}}}]\n", "valueFrom.resources"),
+    ],
+    ids=["claim", "selector", "csi", "ephemeral", "valueFrom"],
+)
+def test_setting_inside_a_field_with_keys_of_its_own_is_reported(repository, text, field):
+    [finding] = find(repository, text)
+    assert finding.field.endswith(field)
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        f"csi: {{driver: a, volumeAttributes: {{{CLASS}}}}}",
+        f"flexVolume: {{driver: a, options: {{{CLASS}}}}}",
+        f"ephemeral: {{volumeClaimTemplate: {CLAIM % 'volumeMode: Block'}}}",
+        f"ephemeral: {{volumeClaimTemplate: {{metadata: {{labels: {{{CLASS}}}}}}}}}",
+    ],
+)
+def test_keys_that_belong_to_a_volume_are_not_reported(repository, source):
+    assert find(repository, format_volume(source)) == []

@@ -92,7 +92,8 @@ def test_kyverno_changes_templates_before_defaulting(kind, autogen, request_, ad
             "exclude: {all: [{resources: {kinds: [Pod]}}, {resources: {namespaces: [b]}}]}",
             DEFAULTED,
         ),
-        ("exclude: {resources: {names: ['p-*']}}", UNKNOWN),
+        ("exclude: {resources: {names: ['p-*']}}", UNCHANGED),
+        ("exclude: {resources: {names: ['p-5d8f-*']}}", UNKNOWN),
         ("exclude: {resources: {names: ['web-*']}}", DEFAULTED),
         ("exclude: {clusterRoles: [admin]}", UNKNOWN),
         ("preconditions: [{key: '{{request.operation}}', operator: In, value: CREATE}]", DEFAULTED),
@@ -113,8 +114,8 @@ def kyverno_for_names(*patterns):
         ("web", ["export-*"], UNCHANGED),
         ("web", ["website-*"], UNCHANGED),
         ("web", ["export-?", "import"], UNCHANGED),
-        ("web", ["export-*", "web-*"], UNKNOWN),
-        ("web", ["w*"], UNKNOWN),
+        ("web", ["export-*", "web-*"], DEFAULTED),
+        ("web", ["w*"], DEFAULTED),
         ("web", ["w?b-*"], UNKNOWN),
         ("web", ["*-export"], UNKNOWN),
         ("web", ["web-5d8f-*"], UNKNOWN),
@@ -127,6 +128,22 @@ def test_kyverno_name_pattern_is_compared_with_the_start_of_a_generated_name(
 ):
     workload = flow_workload().replace("name: p,", f"name: {name},")
     assert describe(admit(kyverno_for_names(*patterns), workload)) == expected
+
+
+@pytest.mark.parametrize(
+    ("job_labels", "expected"),
+    [("app: web", DEFAULTED), ("app: other", UNCHANGED), ("", DEFAULTED)],
+    ids=["selected", "not selected", "labels of the pods"],
+)
+def test_policy_for_jobs_selects_by_the_labels_of_a_cron_jobs_jobs(job_labels, expected, admit):
+    containers = f"containers: [{{(name): '*', {DEFAULT_CPU}}}]"
+    policy = kyverno(f"patchStrategicMerge: {{spec: {{template: {{spec: {{{containers}}}}}}}}}")
+    policy = policy.replace("kinds: [Pod]", "kinds: [Job], selector: {matchLabels: {app: web}}")
+    pod = "restartPolicy: Never, containers: [{name: app, image: i}]"
+    pods = f"template: {{metadata: {{labels: {{app: web}}}}, spec: {{{pod}}}}}"
+    job = f"metadata: {{labels: {{{job_labels}}}}}, spec: {{{pods}}}"
+    cron_job = flow_object("batch/v1", "CronJob", f"schedule: '@daily', jobTemplate: {{{job}}}")
+    assert describe(admit(policy, cron_job)) == expected
 
 
 def test_kyverno_name_pattern_may_match_the_pods_of_an_operator(admit):

@@ -1,5 +1,7 @@
 """Which changes fail because the pods of a namespace exceed its quota."""
 
+from datetime import date
+
 import pytest
 
 from tests.project import builders
@@ -284,6 +286,65 @@ def test_a_definition_that_exceeds_the_quota_only_warns_if_another_fits(history,
     assert "If that one is not deployed, delete or exclude it." in finding["help"]
 
 
+def test_lowering_a_limit_passes_although_its_definition_becomes_the_smallest(history):
+    def format_sized(request, limit):
+        amounts = f"requests: {{memory: {request}}}, limits: {{memory: {limit}}}"
+        return (WORKLOAD % 3).replace("limits: {memory: 512Mi}", amounts)
+
+    before = {
+        "quota.yaml": QUOTA.replace("1Gi", "20Gi\n    requests.memory: 4Gi"),
+        "api.yaml": format_sized("2Gi", "5Gi"),
+        "copy.yaml": format_sized("3Gi", "4Gi"),
+    }
+    assert "error" not in list_severities(history, before, {"api.yaml": format_sized("2Gi", "3Gi")})
+
+
+def test_the_least_of_each_key_counts_if_no_definition_is_the_smallest(history):
+    def format_pair(replicas):
+        return {
+            "api.yaml": (WORKLOAD % replicas).replace("512Mi", "512Mi, cpu: 100m"),
+            "copy.yaml": (WORKLOAD % replicas).replace("512Mi", "400Mi, cpu: 200m"),
+        }
+
+    before = format_pair(2) | {"quota.yaml": QUOTA + "    limits.cpu: 1\n"}
+    assert list_severities(history, before, format_pair(3)) == ["error"]
+
+
+@pytest.mark.parametrize("copy", ["all.yaml", "rendered.yaml"], ids=["first", "last"])
+@pytest.mark.parametrize(("hard", "replicas"), [("2Gi", 3), ("512Mi", 2)], ids=["raise", "lower"])
+def test_neither_copy_of_a_quota_blocks_if_a_change_edits_one(history, copy, hard, replicas):
+    after = {"quota.yaml": QUOTA.replace("1Gi", hard), "api.yaml": WORKLOAD % replicas}
+    assert "error" not in list_severities(history, FULL | {copy: QUOTA}, after)
+
+
+def test_a_new_copy_of_a_quota_does_not_replace_it(history):
+    after = EXCEEDED | {"all.yaml": QUOTA.replace("1Gi", "2Gi")}
+    assert "error" in list_severities(history, FULL, after)
+
+
+@pytest.mark.parametrize(("replicas", "is_blocked"), [(2, False), (3, True)])
+def test_a_deployment_config_of_the_legacy_version_counts(history, replicas, is_blocked):
+    legacy = WORKLOAD.replace("apps/v1", "v1").replace("StatefulSet", "DeploymentConfig")
+    legacy = legacy.replace("matchLabels: {app: api}", "app: api")
+    before = {"quota.yaml": QUOTA, "api.yaml": legacy % 1}
+    severities = list_severities(history, before, {"api.yaml": legacy % replicas})
+    assert ("error" in severities) == is_blocked
+
+
+def test_a_stated_namespace_counts_beside_a_snapshot_that_is_set_aside(history):
+    unplaced = WORKLOAD.replace(", namespace: shop", "")
+    clusters = "[{name: default, namespace: shop}, {name: other, paths: [other]}]"
+    before = {
+        ".qoslint.yaml": f"clusters: {clusters}",
+        "qoslint-snapshot.yaml": f"snapshotVersion: 1\ndate: '{date.today()}'\nkubernetes: '1.36'\n"
+        "incomplete: {limitranges: []}\n",
+        "other/api.yaml": (WORKLOAD % 1).replace("shop", "other"),
+        "quota.yaml": QUOTA,
+        "api.yaml": unplaced % 2,
+    }
+    assert list_severities(history, before, {"api.yaml": unplaced % 3}) == ["error"]
+
+
 def test_equal_copies_are_not_added_up(history):
     assert list_severities(history, FULL, {"copy.yaml": WORKLOAD % 2}) == []
 
@@ -312,6 +373,14 @@ def test_a_guaranteed_pod_counts_without_its_possible_sidecar(history, replicas,
     for format_name in ("text", "concise", "markdown"):
         report = history.run("check", "--since=HEAD~1", "-o", format_name).stdout
         assert ("No pods were checked" in report) == (not severities)
+
+
+def test_an_excess_names_the_default_size_of_a_sidecar(history):
+    before = INJECTED | {".qoslint.yaml": "injectors: [istio]", "api.yaml": WORKLOAD % 1}
+    before["quota.yaml"] = QUOTA.replace("1Gi", "2Gi")
+    assert list_severities(history, before, {"api.yaml": WORKLOAD % 2}) == ["error"]
+    [finding] = check(history, "--select=QOS803")[1]["findings"]
+    assert "upstream default for what Istio injects: limits.memory 1Gi." in finding["help"]
 
 
 @pytest.mark.parametrize("config", ["{}", "injectors: [istio]"], ids=["possible", "injected"])

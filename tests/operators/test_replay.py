@@ -13,8 +13,8 @@ from qoslint.reports.facts.document import build_facts_document
 LINES_PER_CONFIGURATION = 100
 REFUSED = {"admitted": False}
 
-# Tekton refuses this TaskRun, because a step requests more CPU than the limit in the run's
-# `computeResources`. The model replaces the step's request, and so admits the pod.
+# Tekton refuses this TaskRun, because a step requests more CPU than its own limit. The model
+# first replaces both with the run's `computeResources`, and so admits the pod.
 WRONGLY_ADMITTED = {("tekton", 97)}
 
 

@@ -13,7 +13,7 @@ from qoslint.reports.facts.document import build_facts_document
 LINES_PER_CONFIGURATION = 100
 REFUSED = {"admitted": False}
 
-# Tekton refuses this TaskRun, because a step requests more CPU than its own limit. The model
+# Tekton refuses this TaskRun, because a step requests more CPU than its Task allows. The model
 # first replaces both with the run's `computeResources`, and so admits the pod.
 WRONGLY_ADMITTED = {("tekton", 97)}
 

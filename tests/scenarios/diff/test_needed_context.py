@@ -69,6 +69,19 @@ def test_undeploying_a_class_fails_until_it_is_context(history):
     assert list_errors(history, "--since=HEAD~2") == []
 
 
+@pytest.mark.slow
+def test_taking_a_class_out_of_a_listed_overlay_fails_beside_an_entry_without_paths(history):
+    files = {
+        ".qoslint.yaml": "clusters: [{name: prod, paths: [prod]}, {name: standalone}]",
+        "classes/kustomization.yaml": "resources: [class.yaml]",
+        "classes/class.yaml": CLASS,
+        "prod/kustomization.yaml": "resources: [api.yaml, ../classes]",
+        "prod/api.yaml": POD + "  priorityClassName: high\n",
+    }
+    history.commit(files).commit({"prod/kustomization.yaml": "resources: [api.yaml]"})
+    assert list_failed_rules(history) == ["QOS010"]
+
+
 @pytest.mark.parametrize(
     "files",
     [

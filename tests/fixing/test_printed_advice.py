@@ -18,7 +18,7 @@ import qoslint as api
 from qoslint.analysis.side_effects import ClusterSizes
 from qoslint.core.style import Style
 from qoslint.reports.explain.text.workload import render_explanation
-from tests.builders import deployment
+from tests.builders import deployment, format_container, format_workload
 from tests.fixing.builders import REMOTES, argo_application, copy_resources, parameter_set
 from tests.fixing.random_projects import ENVIRONMENTS, PROJECTS, draw_values_files
 from tests.remote.download.builders import chart_spec, flux_source, release
@@ -328,6 +328,49 @@ def test_equal_advice_for_several_environments_is_printed_once(tmp_path):
     text = explain(write(tmp_path / "template", chart("{}", web=UNLIMITED)), cluster="")
     assert text.count("To protect it") == 1
     assert "also changes" not in text
+
+
+def share_request(*limits):
+    """Return a chart whose containers read one request, and each have a memory limit."""
+    block = "{requests: {{ toJson .Values.requests }}, limits: {cpu: 1, memory: %s}}"
+    containers = (format_container(block % size, f"c{n}") for n, size in enumerate(limits))
+    return chart("{}") | {
+        "chart/values.yaml": "requests: {cpu: 1, memory: 128Mi}\n",
+        "chart/templates/all.yaml": format_workload("web", *containers, namespace="shop"),
+    }
+
+
+@pytest.mark.parametrize(("limit", "works"), [("256Mi", True), ("512Mi", False)])
+def test_a_request_that_two_containers_read_gets_one_amount(tmp_path, limit, works):
+    root = write(tmp_path, share_request(limit, "256Mi"))
+    [pod] = api.load(root).explain("web", cluster="prod").document["pods"]
+    proposal = pod["guaranteed"]["proposal"]
+
+    for edit_set in (pod["eviction"]["resize"], proposal):
+        assert {edit["after"] for edit in edit_set["changes"]} == {"256Mi"}
+        assert (edit_set["obstacle"] is None) is works
+    assert proposal["works"] is works
+
+
+def test_advice_says_once_that_a_shared_request_is_not_enough(tmp_path):
+    text = explain(write(tmp_path, share_request("512Mi", "256Mi")))
+    [recipe] = (item for item in text.split("\n\n") if item.startswith("To make it Guaranteed"))
+    assert recipe.count("enough") == 1
+    assert "c0 and c1 share that request and have different limits" in recipe
+
+
+@pytest.mark.parametrize(("limit", "is_advised"), [("2Gi", True), ("1Gi", False)])
+def test_a_peak_is_not_divided_among_containers_that_share_a_request(tmp_path, limit, is_advised):
+    peaks = {"c0": "300Mi", "c1": "800Mi"}
+    usage = {f"shop/Deployment/web/{name}": {"memory": peaks[name], **HISTORY} for name in peaks}
+    measured = json.loads(snapshot({}, cluster="prod")) | {"usage": usage}
+    files = share_request(limit, limit) | {"qoslint-snapshot-prod.yaml": json.dumps(measured)}
+
+    text = explain(write(tmp_path, files))
+
+    assert ("To cover only its measured peak" in text) is is_advised
+    assert f"requests.memory: {limit}" in text
+    assert "not enough" not in text
 
 
 def test_a_file_that_another_environment_reads_through_a_symlink(tmp_path):

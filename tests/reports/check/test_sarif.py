@@ -94,6 +94,16 @@ def test_file_names_are_percent_encoded_bytes(results):
     assert "evil%1B%5B2J%80/%E2%80%AEgnp.yaml" in uris
 
 
+def test_a_file_outside_the_repository_has_an_absolute_uri_and_no_base(report):
+    location = Location("/srv/other team/a.yaml", Span(Position(1, 1), Position(1, 2)))
+    outside = replace(report, findings=(Finding("QOS901", Severity.ERROR, "m", location),))
+    log = json.loads(render_report("sarif", outside, lambda file: None))
+    [result] = log["runs"][0]["results"]
+    artifact = result["locations"][0]["physicalLocation"]["artifactLocation"]
+    assert artifact == {"uri": "file:///srv/other%20team/a.yaml"}
+    assert list(validate_json(log, "sarif-profile")) == []
+
+
 def test_a_related_location_is_linked_from_the_message(results):
     [rejection] = [item for item in results if item["ruleId"] == "QOS203"]
     assert rejection["message"]["text"].endswith(

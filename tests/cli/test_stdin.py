@@ -229,6 +229,26 @@ def test_a_stream_that_does_not_parse_is_a_finding(qoslint):
     assert "QOS901" in process.stdout
 
 
+def test_missing_separator_that_loses_a_workload_is_an_error(qoslint):
+    assert qoslint("check", "-", input=f"{CLEAN_STREAM}---\n{CLEAN_STREAM}").returncode == 0
+    process = qoslint("check", "-", "-o", "json", input=CLEAN_STREAM + LIMIT_RANGE)
+    assert process.returncode == 1
+    line = CLEAN_STREAM.count("\n") + 1
+    assert ("<stdin>", line, "QOS901") in [item[:3] for item in parse_findings(process)]
+
+
+def test_missing_separator_that_loses_no_workload_passes(qoslint):
+    stream = CLEAN_STREAM.replace("---\n# Source: web/templates/deployment.yaml\n", "")
+    assert qoslint("check", "-", input=stream).returncode == 0
+
+
+def test_a_stream_that_does_not_join_the_selected_cluster_is_an_error(qoslint, repository):
+    repository.write({".qoslint.yaml": "clusters: [{name: prod}]"})
+    process = qoslint("check", "-", "--cluster", "prod", cwd=repository.root, input=STREAM)
+    assert process.returncode == 2
+    assert "nothing to check in standard input for 'prod'" in process.stderr
+
+
 def test_source_comment_is_escaped(qoslint):
     stream = STREAM.replace("web/templates/deployment.yaml", "\x1b[31m](http://evil)\u202e")
     for format_name in ("text", "sarif"):

@@ -69,3 +69,11 @@ def test_deletion_next_to_a_span_does_not_edit_it():
     assert not changes.has_edited_line("a.yaml", line_span(2))
     assert changes.is_near_edit("a.yaml", line_span(2))
     assert changes.has_edited_line("a.yaml", Span(Position(1, 1), Position(2, 2)))
+
+
+def test_line_is_not_edited_if_only_lines_of_other_depths_displace_it():
+    before = {"a.yaml": "chartRef: a\nvalues: b\n---\nkind: c\nspec:\n  url: d\n"}
+    after = {"a.yaml": "chart:\n    kind: c\n    spec:\n      url: d\nvalues: b\n"}
+    changes = compare(before, after)
+    assert changes.has_edited_line("a.yaml", line_span(1))
+    assert not changes.has_edited_line("a.yaml", line_span(5))

@@ -50,6 +50,18 @@ def test_values_key_takes_one_trial_despite_equal_values(repository):
     assert renders.call_count == 1
 
 
+def test_template_without_actions_takes_no_trial(repository):
+    repository.write(
+        {
+            "Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+            "templates/pod.yaml": POD % TYPO,
+        }
+    )
+    with count_calls(trials, "build_helm_request") as renders:
+        assert list_locations(repository) == {("templates/pod.yaml", 8)}
+    assert renders.call_count == 0
+
+
 @pytest.mark.parametrize(
     ("base", "patch", "file", "count"),
     [(TYPO, "{}", "pod.yaml", 0), (GOOD, TYPO, "patch.yaml", 0), (TYPO, TYPO, "patch.yaml", 1)],

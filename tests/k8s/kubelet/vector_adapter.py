@@ -183,10 +183,14 @@ def serialize_thresholds(node, inputs):
     configured = node.configured_thresholds
     if configured is None:
         return
+    # The recording harness has no stats summary, so it takes a percentage of the machine's memory.
+    capacities = dict(node.capacities)
+    if memory := inputs.get("capacity", {}).get(MEMORY):
+        capacities[Signal.MEMORY] = parse_quantity(memory).value()
     yield (
         "thresholds",
         [
-            serialize_threshold(threshold) | resolve_threshold(threshold, node.capacities)
+            serialize_threshold(threshold) | resolve_threshold(threshold, capacities)
             for threshold in sorted(configured, key=threshold_sort_key)
         ],
     )

@@ -265,6 +265,18 @@ def test_a_memory_request_is_not_sent_to_a_volume_claim(repository):
     assert "volumeClaimTemplate" not in text
 
 
+def test_the_resources_of_a_volume_claim_are_not_offered_for_memory(repository):
+    files = {
+        "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+        "web/values.yaml": "vault: {resources: {requests: {storage: 1Gi}}}",
+        "web/values-prod.yaml": "resources: {requests: {memory: 256Mi}}",
+        "web/templates/pod.yaml": format_pod("web"),
+        "web/templates/claim.yaml": "apiVersion: v1\nkind: PersistentVolumeClaim\n"
+        "metadata: {name: data}\nspec: {resources: {{ toJson .Values.vault.resources }} }",
+    }
+    assert "vault.resources" not in describe_unread(repository, files)
+
+
 def test_a_volume_size_is_still_sent_to_a_volume_claim(repository):
     values = nest("storage.resources.requests.storage", "3Gi")
     text = describe_unread(repository, build_chart_with_claim(values))

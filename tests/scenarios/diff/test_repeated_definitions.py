@@ -2,15 +2,19 @@
 
 import json
 import random
+from unittest import mock
 
 import pytest
 
 import qoslint
 from qoslint.core.schema import validate_json
+from qoslint.diff import moves
+from tests.builders import format_workload
 from tests.scenarios.diff.builders import check
 from tests.scenarios.diff.test_eviction_order import (
     CLASS,
     CONFIG,
+    HIGH,
     MOVE,
     NODE,
     POOL,
@@ -28,6 +32,7 @@ COPIES = SHOP | under("a", ledger()) | under("release", ledger())
 FILES = ["a/ledger.yaml", "ledger.yaml", "release/ledger.yaml"]
 (SMALL,) = ledger().values()
 (LARGE,) = ledger(limit="4Gi").values()
+ONLY_NODE = f"nodes: [{NODE.replace('name:', 'count: 1, name:')}]\n"
 CHART = "apiVersion: v2\nname: ledger\nversion: 1.0.0\n"
 RELEASES = """
 charts:
@@ -106,9 +111,49 @@ class TestOrder:
         assert "has no pod on the node" not in text
 
     def test_overcommit_is_reported_whichever_copy_has_the_large_limit(self, history):
-        files = {CONFIG: f"nodes: [{NODE.replace('name:', 'count: 1, name:')}]"}
+        files = {CONFIG: ONLY_NODE}
         history.commit(files | ledger("64Mi", None) | under("release", ledger("1Gi", "32Gi")))
         assert "QOS805" in run_words(history, "check", "--select", "QOS805", "-v")
+
+    @pytest.mark.parametrize(("limit", "count"), [("7Gi", 0), ("20Gi", 1)])
+    def test_overcommit_counts_the_workload_once(self, history, limit, count):
+        history.commit({CONFIG: ONLY_NODE} | dict.fromkeys(FILES, *ledger("1Gi", limit).values()))
+        findings = check(history, "--select", "QOS805")[1]["findings"]
+        assert [limit in item["message"] for item in findings] == [True] * count
+
+    @pytest.mark.parametrize(
+        ("signal", "file"), [("memory.available", "a.yaml"), ("nodefs.available", "b.yaml")]
+    )
+    def test_ranked_signal_chooses_the_copy(self, history, signal, file):
+        def define(limits):
+            requests = "memory: 1Gi, ephemeral-storage: 1Gi"
+            return format_workload("ledger", namespace="shop", requests=requests, limits=limits)
+
+        files = {
+            CONFIG: SHOP[CONFIG].replace("8Gi", "8Gi, ephemeral-storage: 100Gi"),
+            "a.yaml": define("memory: 4Gi, ephemeral-storage: 1Gi"),
+            "b.yaml": define("memory: 2Gi, ephemeral-storage: 40Gi"),
+        }
+        assert list_rows(history.commit(files), "--signal", signal) == [("ledger", file)]
+
+
+class TestOutlives:
+    def list_messages(self, history, files):
+        expect = "expect: [{pods: {name: ledger}, outlives: {namespace: shop}}]"
+        history.commit({CONFIG: ONLY_NODE + expect} | files)
+        findings = check(history, "--select", "QOS401")[1]["findings"]
+        return [item["message"] for item in findings]
+
+    def test_workload_need_not_outlive_its_own_copy(self, history):
+        protected = ledger("2Gi", "2Gi", priorityClassName="high")
+        files = under("platform", HIGH) | stateless("web", "512Mi", "1Gi")
+        files |= protected | under("release", protected)
+        assert self.list_messages(history, files) == []
+
+    def test_copy_that_does_not_count_has_the_example_that_it_has_alone(self, history):
+        [alone] = self.list_messages(history, ledger() | stateless("web", "1Gi", "1Gi"))
+        assert "is evicted before Deployment shop/web" in alone
+        assert self.list_messages(history, {FILES[2]: LARGE}) == [alone, alone]
 
 
 class TestIdentity:
@@ -168,6 +213,25 @@ class TestChange:
         head = {"ledger.yaml": large, FILES[2]: with_image(large, "other")}
         findings = list_findings(history, base, head)
         assert ["from rank 3 to 1 of 4" in item["message"] for item in findings] == [True, True]
+
+    def test_edit_beside_a_new_image_is_judged_without_a_namespace(self, history):
+        small, large = without_namespace(SMALL), without_namespace(LARGE)
+        base = SHOP | {"ledger.yaml": large, FILES[2]: small}
+        edited = with_image(small.replace("2304Mi", "2700Mi"), "other")
+        (finding,) = list_findings(history, base, {FILES[2]: edited})
+        assert "passes 1 workload, and has rank 3 of 4" in finding["message"]
+
+    def test_ranked_definitions_grow_in_proportion_to_the_edited_ones(self, history):
+        def count_ranked(number):
+            files = [f"copy{index}/ledger.yaml" for index in range(number)]
+            history.commit(SHOP | dict.fromkeys(files, SMALL)).commit(dict.fromkeys(files, LARGE))
+            with mock.patch.object(moves, "rank_at_limits", wraps=moves.rank_at_limits) as rank:
+                findings = check(history, "--since", "HEAD~1", "--select", "QOS002")[1]["findings"]
+            assert [MOVE in item["message"] for item in findings] == [True] * number
+            return sum(len(call.args[0].workloads) for call in rank.call_args_list)
+
+        few, more, most = map(count_ranked, (4, 8, 12))
+        assert most - more == more - few
 
     def test_deleting_a_copy_is_no_edit_of_another(self, history):
         assert not list_findings(history, COPIES | {FILES[0]: LARGE}, {}, FILES[0])

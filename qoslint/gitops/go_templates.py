@@ -21,13 +21,14 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from itertools import chain, pairwise
 from pathlib import Path
-from typing import Any, NamedTuple, TypeAlias, TypeVar
+from typing import NamedTuple, TypeAlias, TypeVar
 
 from qoslint.core.cache import NO_CACHE, Cache
 from qoslint.core.fields import Fields, as_string_map, get_field
 from qoslint.core.grouping import group_by
 from qoslint.core.process import DEFAULT_LIMITS
 from qoslint.core.scratch import ScratchDirectory
+from qoslint.core.serialization import decode_record, encode_record, register_types
 from qoslint.gitops.tpl_function import build_tpl_helper, find_new_text
 from qoslint.renderers.errors import RendererUnavailableError, TemplateError
 from qoslint.renderers.helm.renderers import HelmRequest, HelmResponse
@@ -45,8 +46,23 @@ _BATCH_SIZE = 50
 _MAX_NEW_TEXTS = 30
 """Each text of `tpl` that is not a parameter costs another render."""
 
-_Failure: TypeAlias = dict[str, Any]
-"""The arguments of a TemplateError, or a `new_text` of `tpl`, in a form that the cache can hold."""
+
+class _Failure(NamedTuple):
+    """The arguments of a TemplateError."""
+
+    message: str
+    is_certain: bool = False
+    is_syntax_error: bool = False
+
+
+class _NewText(NamedTuple):
+    """A text that `tpl` got at run time. The job must be repeated with a translation of it."""
+
+    text: str
+
+
+register_types(_Failure, _NewText)
+_Outcome: TypeAlias = list[str] | _Failure | _NewText
 
 
 class _PendingError(Exception):
@@ -115,8 +131,7 @@ class GoTemplateEngine:
         self._identify = identify
         self._record_use = record_use
         self._queue: dict[_Job, None] = {}
-        self._outputs: dict[_Job, list[str] | _Failure] = {}
-        """The output of each template of a job, or its failure."""
+        self._outputs: dict[_Job, _Outcome] = {}
         self._seconds = 0.0
         self._length = 0
         self.is_reliable = True
@@ -157,14 +172,14 @@ class GoTemplateEngine:
             output = self._get_output(_Job(program, encoded, maps, texts))
             if isinstance(output, list):
                 return output
-            if "new_text" not in output:
-                raise TemplateError(**output)
+            if isinstance(output, _Failure):
+                raise TemplateError(**output._asdict())
             # Other parameters may give another text, so the template itself is not at fault.
-            _check_functions(output["new_text"], dialect, is_syntax_error=False)
-            texts += (output["new_text"],)
+            _check_functions(output.text, dialect, is_syntax_error=False)
+            texts += (output.text,)
         raise TemplateError(f"a Go template builds more than {_MAX_NEW_TEXTS} texts for tpl")
 
-    def _get_output(self, job: _Job) -> list[str] | _Failure:
+    def _get_output(self, job: _Job) -> _Outcome:
         """Return the result of a job, or queue the job and interrupt the caller."""
         if job not in self._outputs:
             self._length += len(job.data) + sum(map(len, job.texts))
@@ -188,7 +203,7 @@ class GoTemplateEngine:
         except RendererUnavailableError as error:
             self.is_reliable = False
             for job in chain.from_iterable(batches):
-                self._outputs[job] = {"message": str(error)}
+                self._outputs[job] = _Failure(str(error))
 
     def _take_uncached_jobs(self) -> list[_Job]:
         """Empty the queue. Record the output of cached jobs, and return the others."""
@@ -200,7 +215,7 @@ class GoTemplateEngine:
             if cached is None:
                 uncached.append(job)
             else:
-                self._record(job, cached)
+                self._record(job, decode_record(cached))
         self._queue = {}
         return uncached
 
@@ -230,19 +245,20 @@ class GoTemplateEngine:
             for number, job in enumerate(jobs):
                 self._record(job, output[number * count : (number + 1) * count])
                 if program.dialect.is_cacheable:
-                    self._cache.put(self._build_key(job), self._outputs[job])
+                    self._cache.put(self._build_key(job), encode_record(self._outputs[job]))
             return ()
         if len(jobs) > 1:
             return jobs
         self._outputs[jobs[0]] = output
         self.is_reliable &= response.cacheable
         if response.cacheable and program.dialect.is_cacheable:
-            self._cache.put(self._build_key(jobs[0]), output)
+            self._cache.put(self._build_key(jobs[0]), encode_record(output))
         return ()
 
-    def _record(self, job: _Job, output: list[str] | _Failure) -> None:
+    def _record(self, job: _Job, output: _Outcome) -> None:
         self._outputs[job] = output
-        self._length += sum(map(len, output))
+        if isinstance(output, list):
+            self._length += sum(map(len, output))
 
     def _build_key(self, job: _Job) -> str:
         return json.dumps([self._identify(), job])
@@ -506,10 +522,10 @@ _HELM_FUNCTION = re.compile(r"\b(?:for|calling) (?:include|tpl)\b")
 """Matches an error in a Helm function that stands in for a function of the controller."""
 
 
-def _parse_response(response: HelmResponse, count: int) -> list[str] | _Failure:
+def _parse_response(response: HelmResponse, count: int) -> _Outcome:
     """Return the output of each template, or the failure."""
     if text := find_new_text(response.error):
-        return {"new_text": text}
+        return _NewText(text)
     if response.error:
         error = response.error.split("\n\nUse --debug flag")[0][-2000:]
         context = _ERROR_CONTEXT.match(error)
@@ -517,14 +533,11 @@ def _parse_response(response: HelmResponse, count: int) -> list[str] | _Failure:
             error = error[context.end() :]
         cause = " ".join(error.split())
         is_certain = bool(context) and response.cacheable and not _HELM_FUNCTION.search(cause)
-        return {
-            "message": f"a Go template failed: {cause[:300]}",
-            "is_certain": is_certain,
-            "is_syntax_error": is_certain and "parse error at (" in response.error,
-        }
+        is_syntax_error = is_certain and "parse error at (" in response.error
+        return _Failure(f"a Go template failed: {cause[:300]}", is_certain, is_syntax_error)
     _prefix, *encoded = "".join(response.templates.values()).strip().split(",")
     with contextlib.suppress(ValueError, TemplateError):
         if len(encoded) == count:
             return [join_output([base64.b64decode(text).decode()]) for text in encoded]
     limit = f"{MAX_OUTPUT_LENGTH:,} characters"
-    return {"message": f"the output of a template is not text or exceeds {limit}"}
+    return _Failure(f"the output of a template is not text or exceeds {limit}")

@@ -19,13 +19,13 @@ from qoslint.api import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.core import process
+from qoslint.git.branches import CI_REVISION_VARIABLES
 from qoslint.project import plugin_loader
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 from qoslint.renderers.helm import renderers
 from qoslint.renderers.records import HelmRenderer
-from qoslint.source.git_metadata import CI_REVISION_VARIABLES
 
 pytest_plugins = ["pytester", "tests.programs"]
 

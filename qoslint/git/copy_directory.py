@@ -10,7 +10,8 @@ from pathlib import Path
 
 from qoslint.core.errors import UsageError
 from qoslint.core.scratch import SHARED_MEMORY, ScratchDirectory
-from qoslint.git.reftable import read_metadata_with_refs
+from qoslint.git.branches import BRANCH_PREFIXES, read_branch
+from qoslint.source.git_metadata import read_git_file
 from qoslint.source.paths import iter_parents
 from qoslint.source.worktree import MAX_DIRECTORY_DEPTH
 
@@ -63,8 +64,10 @@ class CopyDirectory:
 
     def mark_as_root(self, repository: Path) -> None:
         """Create `.git`, which ends upward searches and names the remotes and branches."""
-        for name, text in read_metadata_with_refs(repository).items():
-            self.write(f".git/{name}", text.encode())
+        for name in ("config", "config.worktree"):
+            self.write(f".git/{name}", read_git_file(repository, name).encode())
+        for ref, prefix in BRANCH_PREFIXES.items():
+            self.write(f".git/{ref}", f"ref: {prefix}{read_branch(repository, ref)}".encode())
 
     def clear(self) -> None:
         """Remove the recorded files, which is faster than walking the directory."""

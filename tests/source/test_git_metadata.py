@@ -1,6 +1,7 @@
 """Remotes and branches of linked worktrees."""
 
-from qoslint.source.git_metadata import list_checked_revisions, read_git_metadata
+from qoslint.git.branches import list_checked_revisions
+from qoslint.source.git_metadata import read_git_file
 
 
 def test_linked_worktree_shares_remotes_but_has_its_own_branch(repository):
@@ -13,6 +14,6 @@ def test_linked_worktree_shares_remotes_but_has_its_own_branch(repository):
             "w/.git": "gitdir: ../main/.git/worktrees/w\n",
         }
     )
-    metadata = read_git_metadata(repository.root / "w")
-    assert metadata["config"] == "[core]\n"
-    assert list_checked_revisions(metadata) == ["fix/a", "trunk"]
+    root = repository.root / "w"
+    assert read_git_file(root, "config") == "[core]\n"
+    assert list_checked_revisions(root) == ["fix/a", "trunk"]

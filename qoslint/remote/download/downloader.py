@@ -33,7 +33,7 @@ from qoslint.remote.references import parse_repository_alias
 from qoslint.remote.semver import is_version_in_range
 from qoslint.remote.store import FetchFailure, SourceStore, StoredIndex, StoredSource
 from qoslint.remote.waiting import WaitingBudget
-from qoslint.source.git_metadata import parse_remote_urls, read_git_metadata
+from qoslint.source.git_metadata import parse_remote_urls, read_git_file
 from qoslint.source.remote import RemoteSource, strip_credentials
 
 _LOGGER = logging.getLogger(__name__)
@@ -68,7 +68,7 @@ def download_sources(
     """
     repositories = load_helm_repositories(root)
     aliases = {get_str(item, "name"): get_str(item, "url") for item in repositories}
-    remote = next(iter(parse_remote_urls(read_git_metadata(root)["config"], "origin")), "")
+    remote = next(iter(parse_remote_urls(read_git_file(root, "config"), "origin")), "")
     policy = UrlPolicy(options, [*aliases.values(), *list_helm_registries(root)], remote)
     with closing(GuardedAdapter(policy, repositories)) as adapter:
         downloader = _Downloader(policy, adapter, store, root, aliases)

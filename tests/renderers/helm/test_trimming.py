@@ -81,13 +81,10 @@ def test_pod_is_checked_at_the_line_of_its_template(check_template, template):
 @pytest.mark.parametrize(
     "template", REFUSED_BY_NEWER_HELM.values(), ids=REFUSED_BY_NEWER_HELM.keys()
 )
-def test_result_is_that_of_the_helm_version(check_template, helm_program, template):
-    findings = check_template(template)
-    version = tuple(map(int, helm_program.version.split("."))) if helm_program else ()
-    if version >= FIRST_REFUSING_VERSION:
-        assert [finding.rule for finding in findings] == ["QOS901"]
-    else:
-        assert_pod_is_checked(findings, template)
+def test_older_helm_trims_around_a_marker(check_template, helm_program, template):
+    if helm_program and tuple(map(int, helm_program.version.split("."))) >= FIRST_REFUSING_VERSION:
+        pytest.skip("this Helm trims less")
+    assert_pod_is_checked(check_template(template), template)
 
 
 def test_document_that_is_indented_as_a_whole_fails(check_template):

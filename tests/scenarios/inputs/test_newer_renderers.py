@@ -1,7 +1,10 @@
 """Charts and kustomizations that need a newer Helm or Kustomize than the installed one."""
 
+import subprocess
+
 import pytest
 
+from qoslint.renderers.kustomize.renderers import find_kustomize_renderer
 from qoslint.renderers.newer_names import HELM_FUNCTIONS
 from tests.scenarios.inputs.builders import app, list_rules, sized_pod
 
@@ -46,12 +49,15 @@ def test_other_failure_of_a_template_is_an_error(history, deployer, template):
     assert history.status("check", "--since=HEAD~1") == 1
 
 
-def test_field_of_newer_kustomize_is_listed_with_its_version(history):
+def test_field_of_newer_kustomize_is_listed_with_its_version(history, repository):
     labels = f"resources: [pod.yaml]\nlabels: [{{pairs: {{a: b}}, {FIELD}}}]\n"
     history.commit(OVERLAY).commit({"web/kustomization.yaml": labels})
-    assert history.status("check", "--since=HEAD~1") == 0
-    if history.status("check", "--require-complete") == 0:
+    kustomize = find_kustomize_renderer("auto", repository.root)
+    build = subprocess.run([*kustomize.command, repository.root / "web"], capture_output=True)
+    if build.returncode == 0:
         pytest.skip("this Kustomize has the field")
+    assert history.status("check", "--since=HEAD~1") == 0
+    assert history.status("check", "--require-complete") == 1
     assert "Put Kustomize 5.8.2 or later on your PATH." in history.run("check").output
 
 

@@ -16,7 +16,7 @@ from pathlib import Path
 import qoslint
 from qoslint.api import Project
 from qoslint.core.fields import as_mapping, get_str
-from qoslint.remote.download.errors import MissingVersionError
+from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.job import select_version
 from qoslint.remote.lock import ResolvedSource
 from qoslint.remote.store import SourceStore, StoredSource
@@ -79,7 +79,7 @@ def _find_release(clone: Path, name: str, constraint: str) -> str | None:
         tags = {version: tag for version, tag in tags.items() if not re.match(r"v\d", tag)}
     try:
         version = select_version(tags, constraint.removeprefix("v"))
-    except MissingVersionError:
+    except FetchError:
         return None
     for file in run_git(clone, "ls-tree", "-r", "--name-only", tags[version]).decode().split("\n"):
         if file == "Chart.yaml" or file.endswith(f"{name}/Chart.yaml"):

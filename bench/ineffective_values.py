@@ -31,6 +31,7 @@ from qoslint.api import Project
 from qoslint.core.findings import Notice
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.discovery.result import UnreadValue
+from qoslint.discovery.targets import TargetStatus
 from qoslint.renderers.helm.charts import load_chart
 from qoslint.renderers.helm.preparation import copy_chart, prepare_chart
 from qoslint.renderers.helm.sourcemap.sentinels import ValueSentinel, apply_sentinels
@@ -83,8 +84,6 @@ def measure_precision(clones: Path, directories: list[Path]) -> None:
     totals, remote_charts = Counter(), set()
     for directory in directories:
         state = load_with_charts(clones, directory).state
-        if state.discovery.find_unread_values is None:
-            continue
         checkout = Checkout(state.loader.tree.with_mounts(state.loader.fetcher.mounts.open))
         statuses = state.discovery.plan.targets
         releases = [item for item in statuses if not item.reason and list_charts(item, checkout)]
@@ -92,21 +91,23 @@ def measure_precision(clones: Path, directories: list[Path]) -> None:
             if re.fullmatch(r"[^/]+/[^/]+/Chart.yaml", file):
                 remote_charts.add(re.search(r"(?m)^name: *(\S+)", checkout.read_text(file))[1])
         verdicts = {}
-        for value in state.discovery.find_unread_values(state.discovery, lambda _: True):
+        for value in state.loader.scanner.find_unread_values(state.discovery, lambda _: True):
             if isinstance(value, Notice):
                 totals["not checked"] += 1
             elif value.location not in verdicts:
                 verdict = verdicts[value.location] = confirm(value, checkout)
                 place = f"{value.location.file}:{value.location.span.start.line}"
-                suggestions = ", ".join(map(format_field_path, value.suggestions))
-                print(f"  {verdict}: {place} {format_field_path(value.key)} -> {suggestions}")
+                suggestions = ", ".join(map(format_field_path, value.unread.suggestions))
+                print(
+                    f"  {verdict}: {place} {format_field_path(value.unread.key)} -> {suggestions}"
+                )
         counts = Counter([*verdicts.values(), *["releases"] * len(releases)])
         print(directory.name, dict(counts), flush=True)
         totals += counts
     print(dict(totals), f"{len(remote_charts)} remote charts:", *sorted(remote_charts))
 
 
-def list_charts(status: object, checkout: Checkout) -> list[ChartSpec]:
+def list_charts(status: TargetStatus, checkout: Checkout) -> list[ChartSpec]:
     if status.definition and isinstance(status.definition.spec, ChartSpec):
         return [status.definition.spec]
     inflated = iter_chart_releases(status.inputs, lambda file: checkout.read_text(file) or "")
@@ -123,7 +124,7 @@ def confirm(value: UnreadValue, checkout: Checkout) -> str:
     merged = coalesce_values(prepared.tree, prepared.values)
     changes = []
     for key, old in walk_fields(merged):
-        if key[: len(value.key)] == value.key and isinstance(old, str | int | float):
+        if key[: len(value.unread.key)] == value.unread.key and isinstance(old, str | int | float):
             new = f"1{old}" if isinstance(old, str) else old + 1
             changes.append(ValueSentinel(key, new, "", old))
     with copy_chart(prepared, {}, keep_schema=False) as chart:

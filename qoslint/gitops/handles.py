@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from qoslint.core.fields import get_field, get_str, iter_mappings
@@ -115,5 +115,5 @@ def _expand_flux_instance(obj: GitOpsObject) -> Iterator[GitOpsObject]:
             "sourceRef": {"kind": kind, "name": metadata["name"]},
         },
     }
-    yield obj._replace(data=source)
-    yield obj._replace(data=sync_kustomization)
+    yield replace(obj, data=source)
+    yield replace(obj, data=sync_kustomization)

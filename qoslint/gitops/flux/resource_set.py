@@ -8,6 +8,7 @@ import math
 import re
 import zlib
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from qoslint.core.fields import (
     Fields,
@@ -105,7 +106,7 @@ def _parse_objects(text: str, owner: GitOpsObject) -> Iterator[GitOpsObject]:
         data = as_mapping(load_yaml_cached(chunk.text))
         reconcile = get_str(data, "metadata", "annotations", f"{OPERATOR_GROUP}/reconcile")
         if data and reconcile != "disabled":
-            yield owner._replace(data=apply_merge_patch(data, common))
+            yield replace(owner, data=apply_merge_patch(data, common))
 
 
 def _find_providers(

@@ -72,13 +72,13 @@ def _iter_variants(bundle: GitOpsObject) -> Iterator[tuple[str, Sequence[GitOpsO
             name = get_str(entry, "name") or get_str(entry, "clusterName") or f"target{index:03}"
             reason = "" if get_str(entry, "clusterName") else _UNKNOWN_CLUSTERS
             options = get_child(bundle, "targetCustomizations", index)
-            yield name, (bundle, options._replace(fleet_reason=reason))
+            yield name, (bundle, replace(options, fleet_reason=reason))
         # The first match wins, and an empty selector matches every cluster.
         if get_field(entry, "clusterSelector") == {} and not any(
             get_field(entry, key) for key in _CLUSTER_FILTERS
         ):
             return
-    yield "", (bundle._replace(own_doubts=doubts, fleet_reason=_UNKNOWN_CLUSTERS),)
+    yield "", (replace(bundle, own_doubts=doubts, fleet_reason=_UNKNOWN_CLUSTERS),)
 
 
 def _get_option(options: Sequence[GitOpsObject], *path: str) -> object:

@@ -442,7 +442,7 @@ def _mark_shared(parts: Sequence[GitOpsObject], environments: set[str]) -> Seque
         f"{entry.file} gives the same values to the environments "
         f"{join_truncated(sorted(environments))}, and the usage is from only one cluster"
     )
-    return [*templates, entry._replace(sharing_reason=reason)]
+    return [*templates, replace(entry, sharing_reason=reason)]
 
 
 def _check_settings(part: GitOpsObject) -> Iterator[TargetResolution]:

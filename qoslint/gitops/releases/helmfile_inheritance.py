@@ -7,6 +7,7 @@ own entry. Their lists are concatenated. For any other field, the last value win
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 
 from qoslint.core.fields import Fields, as_list, get_field, get_str, iter_mappings, iter_strings
 from qoslint.gitops.objects import GitOpsObject
@@ -41,7 +42,7 @@ def list_inherited_parts(
             entry.fail(f"template '{name}' does not exist or inherits itself", "inherit")
         omitted = omitted.union(iter_strings(get_field(reference, "except")))
         fields = {key: value for key, value in template.data.items() if key not in omitted}
-        parts.append(template._replace(data=fields))
+        parts.append(replace(template, data=fields))
         pending += [(item, omitted) for item in iter_mappings(fields.get("inherit"))]
     return parts[::-1]
 
@@ -53,7 +54,7 @@ def merge_parts(parts: Sequence[GitOpsObject]) -> GitOpsObject:
         for key, value in part.data.items():
             if value not in (None, "", []):
                 fields[key] = value
-    return parts[-1]._replace(data=fields)
+    return replace(parts[-1], data=fields)
 
 
 def iter_items(

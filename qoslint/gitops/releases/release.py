@@ -52,7 +52,7 @@ class Release(NamedTuple):
 
 def get_child(owner: GitOpsObject, *path: str | int) -> GitOpsObject:
     """Return the mapping at `path`, which is empty if the field is absent."""
-    return owner._replace(data=as_mapping(get_at_path(owner.data, path)), root=(*owner.root, *path))
+    return replace(owner, data=as_mapping(get_at_path(owner.data, path)), root=(*owner.root, *path))
 
 
 def resolve_path(owner: GitOpsObject, path: str) -> str | None:

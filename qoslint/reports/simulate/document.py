@@ -411,11 +411,11 @@ def _describe_population(simulation: Simulation) -> Iterator[str]:
     sources = {pod.evaluated.label: pod.source for pod in population.members if pod.source}
     for label, source in list(sources.items())[:_MAX_LISTED]:
         yield f"The definitions of {label} differ. That in {source} counts."
-    absent = population.absent
-    for exclusion in absent[:_MAX_LISTED]:
+    left_out = population.left_out
+    for exclusion in left_out[:_MAX_LISTED]:
         yield f"{exclusion.evaluated.label} has no pod on the node: {exclusion.reason}."
-    if len(absent) > _MAX_LISTED:
-        more = format_count(len(absent) - _MAX_LISTED, "more workload")
+    if len(left_out) > _MAX_LISTED:
+        more = format_count(len(left_out) - _MAX_LISTED, "more workload")
         yield f"Also not on the node: {more}."
 
 

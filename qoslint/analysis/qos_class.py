@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from functools import lru_cache
 from itertools import groupby
 from operator import itemgetter
 from typing import NamedTuple
@@ -23,6 +22,7 @@ from qoslint.cluster.admission.wording import (
     format_resource_name,
 )
 from qoslint.cluster.mutation.webhooks import AppliedInjector
+from qoslint.core.run_cache import cache_for_run
 from qoslint.k8s.admission.chain import admit_pod
 from qoslint.k8s.api.defaults import map_containers
 from qoslint.k8s.api.features import (
@@ -62,7 +62,7 @@ class InjectedDemotion:
         return describe_obstacles(self.obstacles)
 
 
-@lru_cache(maxsize=1)  # several rules call this for the same workload in a row
+@cache_for_run(maxsize=1)  # several rules call this for the same workload in a row
 def find_injected_demotions(evaluated: EvaluatedWorkload) -> tuple[InjectedDemotion, ...]:
     """Return the injected containers that make an otherwise Guaranteed pod Burstable."""
     effective = evaluated.effective
@@ -160,7 +160,7 @@ def _find_zero_amounts(evaluation: PodEvaluation) -> Iterator[IgnoredAmount]:
                     yield IgnoredAmount((*path, field, name), container, description)
 
 
-@lru_cache(maxsize=1)  # several rules call this for the same pod in a row
+@cache_for_run(maxsize=1)  # several rules call this for the same pod in a row
 def find_significant_zeros(
     evaluation: PodEvaluation,
 ) -> tuple[tuple[IgnoredAmount, ...], QOSClass | None]:

@@ -13,6 +13,7 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.config.overrides import Options
 from qoslint.core.findings import FieldRef, Location, LossKind, Notice
 from qoslint.core.report import ChangeOverview, Coverage
+from qoslint.core.run_cache import clear_run_caches
 from qoslint.core.span import get_line_span
 from qoslint.diff.compare import compare_clusters
 from qoslint.diff.coverage import CoverageLoss
@@ -377,7 +378,9 @@ def compare(
         compared = compare_revisions(pair, load_run(pair.build_run_spec("", RANKING_NEEDS)))
         notices = tuple(_merge_notices(compared))
         coverage = compared.base.coverage, compared.head.coverage
-        return DiffResult(compared.build_diff(), notices, *coverage)
+        result = DiffResult(compared.build_diff(), notices, *coverage)
+    clear_run_caches()
+    return result
 
 
 def locate_in_revision(

@@ -10,6 +10,7 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.core.findings import FieldPart, FieldRef, Location, LossKind, LostValues, ObjectId
 from qoslint.core.progress import stage
+from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import FieldPath, LineIndex, Position, Span, get_at_path
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, SourceMap
 from qoslint.source.embedded import Fragment, find_string_content, parse_fragment, select_document
@@ -103,7 +104,7 @@ class RepeatedKey(NamedTuple):
         return LostValues(LossKind.REPEATED_AMOUNT, frozenset(meant))
 
 
-@lru_cache(maxsize=1)  # Every item of a List asks.
+@cache_for_run(maxsize=1)  # Every item of a List asks.
 def find_repeated_keys(document: Document) -> Sequence[RepeatedKey]:
     """Return the keys that repeat in a mapping of the document."""
     if not document.notices:

@@ -59,6 +59,20 @@ def test_documents_of_an_earlier_run_are_released(repository):
     assert document() is None
 
 
+def test_no_cache_keeps_the_pods_of_a_finished_run(repository):
+    root = repository.write({"pod.yaml": POD}).commit().root
+    project = qoslint.load(root, nodes=["cpu=2,memory=4Gi"])
+    project.check()
+    project.explain("web")
+    [cluster] = project.state.clusters
+    [(evaluation, [evaluated])] = cluster.evaluations
+    references = weakref.ref(evaluation), weakref.ref(evaluated.workload.object.document)
+    del project, cluster, evaluation, evaluated
+    gc.collect()  # This frees the project, which empties the caches.
+    gc.collect()
+    assert [reference() for reference in references] == [None, None]
+
+
 def test_project_reads_manifests_once(repository):
     root = repository.write({"pod.yaml": POD}).root
     project = qoslint.load([root], nodes=["cpu=2,memory=4Gi"])

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
-from functools import lru_cache
 
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.cluster.admission.pipeline import admit_workloads
@@ -19,6 +18,7 @@ from qoslint.cluster.nodes.kubelet import Kubelet, build_kubelet
 from qoslint.cluster.nodes.profile import NodeProfile, ProfileError
 from qoslint.core.errors import UsageError, find_closest_match
 from qoslint.core.grouping import group_by
+from qoslint.core.run_cache import cache_for_run
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD
 from qoslint.k8s.api.features import Features, resolve_features
@@ -89,7 +89,7 @@ def restrict_cluster(
     return EvaluatedCluster(part, whole.kubelets, select(whole.workloads), evaluations, whole)
 
 
-@lru_cache(maxsize=1)
+@cache_for_run(maxsize=1)
 def include_context(
     evaluated: EvaluatedCluster, namespaces: frozenset[str] | None = None
 ) -> EvaluatedCluster:

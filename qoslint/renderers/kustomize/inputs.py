@@ -11,6 +11,7 @@ from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.core.fields import as_list, as_mapping, get_field
 from qoslint.core.findings import FieldPart
+from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import FieldPath
 from qoslint.core.verdicts import Fault
 from qoslint.remote.references import build_chart_source, format_remedy, parse_kustomize_url
@@ -179,7 +180,7 @@ def _get_remote_base(value: str) -> str:
     return scheme + separator + rest.partition("//")[0]
 
 
-@lru_cache(maxsize=4096)  # A base is visited for each of its overlays.
+@cache_for_run(maxsize=4096)  # A base is visited for each of its overlays.
 def find_value_line(document: Document, field: FieldPath) -> int:
     """Return the line on which a field's value starts."""
     return locate_field(document, field, FieldPart.VALUE)[0].start.line
@@ -191,7 +192,7 @@ class _ParsedKustomization(NamedTuple):
     inline_configs: tuple[tuple[FieldPath, str], ...]
 
 
-@lru_cache(maxsize=4096)
+@cache_for_run(maxsize=4096)
 def _parse_cached(document: Document) -> _ParsedKustomization:
     """Parse a kustomization once, although a base is visited for each of its overlays."""
     return _parse_kustomization(as_mapping(document.data))

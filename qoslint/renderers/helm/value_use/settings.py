@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from functools import lru_cache
 from typing import NamedTuple
 
+from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import FieldPath, get_at_path, list_path_prefixes, walk_fields
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.charts import ChartTree
@@ -54,7 +54,7 @@ def iter_layer_settings(layer: ValuesLayer, prefix: FieldPath = ()) -> Iterator[
             yield Setting((*prefix, *key), value, document, len(prefix))
 
 
-@lru_cache(maxsize=1024)  # The releases of a chart share its defaults.
+@cache_for_run(maxsize=1024)  # The releases of a chart share its defaults.
 def _list_settings(layer: ValuesLayer) -> list[tuple[FieldPath, object]]:
     values = merge_layers([layer])
     return [*iter_settings(values), *iter_nulls(values)]

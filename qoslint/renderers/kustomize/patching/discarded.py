@@ -13,10 +13,10 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import lru_cache
 
 from qoslint.core.fields import as_list, as_mapping
 from qoslint.core.findings import LossKind, LostValues
+from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.renderers.kustomize.patching.dropped import iter_applied_writes, locate_patch_field
 from qoslint.renderers.kustomize.patching.markers import Patch
@@ -50,7 +50,7 @@ def iter_discarding_keys(patch: Patch) -> Iterator[DiscardingPatchKey]:
             yield DiscardingPatchKey(path, lost.kind, settings, locate_patch_field(patch, path))
 
 
-@lru_cache(maxsize=10_000)  # The copies of a patch share a document.
+@cache_for_run(maxsize=10_000)  # The copies of a patch share a document.
 def _list_losses(patch: Document) -> Sequence[tuple[FieldPath, LostValues]]:
     kept = -1 if isinstance(patch.data, list) else 0
     repeated = find_repeated_keys(patch)

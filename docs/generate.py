@@ -161,7 +161,8 @@ then says how. Pin the minor version of qoslint. What is not listed here is inte
 _PUBLIC_MEMBERS = {
     "Finding": "rule severity message full_message help location objects clusters "
     "field related fixes fingerprint",
-    "Report": "findings notices rules coverage kubernetes failed_checks pods suppressed is_change",
+    "Report": "findings notices rules coverage kubernetes failed_checks pods suppressed is_change "
+    "has_only_failures",
     "Coverage": "files objects workloads pods targets unchecked",
     "GapGroup": "kind names wording remedy",
     "Location": "file span exact values_key",

@@ -212,6 +212,8 @@ class Report:
     """In a full run, the workloads that no declared node accepts, and that QOS801 skips."""
     has_partial_orders: bool = False
     """In a full run, whether the nodes may also run pods that are unknown or were not checked."""
+    has_only_failures: bool = False
+    """In a full run, whether no object was checked, because no chart or overlay renders."""
     has_config: bool = False
     """Whether the project has a configuration file."""
     command: str = ""

@@ -73,6 +73,24 @@ def test_no_cache_keeps_the_pods_of_a_finished_run(repository):
     assert [reference() for reference in references] == [None, None]
 
 
+def test_report_shows_that_no_chart_renders(repository):
+    repository.write({".qoslint.yaml": "{}", "pod.yaml": POD}).commit()
+    for name in ("api", "web"):
+        repository.write(
+            {
+                f"charts/{name}/Chart.yaml": f"apiVersion: v2\nname: {name}\nversion: 1.0.0\n",
+                f"charts/{name}/templates/pod.yaml": '{{ include "nowhere" . }}\n',
+            }
+        )
+    report = qoslint.load(repository.root / "charts").check().report
+    assert report.has_only_failures
+    assert report.findings == ()
+    assert not qoslint.load(repository.root).check().report.has_only_failures
+
+    repository.write({"charts/web/templates/pod.yaml": ""})
+    assert not qoslint.load(repository.root / "charts").check().report.has_only_failures
+
+
 def test_project_reads_manifests_once(repository):
     root = repository.write({"pod.yaml": POD}).root
     project = qoslint.load([root], nodes=["cpu=2,memory=4Gi"])

@@ -28,7 +28,7 @@ from chart_history import export_chart, export_tree, load_with_charts
 
 import qoslint
 from qoslint.api import Project
-from qoslint.core.findings import Notice
+from qoslint.core.results.findings import Notice
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.discovery.result import UnreadValue
 from qoslint.discovery.targets import TargetStatus
@@ -39,7 +39,7 @@ from qoslint.renderers.helm.values import coalesce_values
 from qoslint.renderers.kustomize.chart_releases import iter_chart_releases
 from qoslint.renderers.records import ChartSpec
 from qoslint.rendering.checkout import Checkout
-from qoslint.source.remote import is_mounted
+from qoslint.source.files.remote import is_mounted
 
 POPULAR_CHARTS = {
     "argoproj": ("argo-cd", "argo-workflows", "argo-rollouts"),

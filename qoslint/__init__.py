@@ -8,9 +8,9 @@ if TYPE_CHECKING:
     from qoslint.api import Project, Result, load
     from qoslint.config.overrides import Options
     from qoslint.core.errors import QoslintError
-    from qoslint.core.findings import Finding, Severity
-    from qoslint.core.report import Report
-    from qoslint.gate.comparison import compare
+    from qoslint.core.results.findings import Finding, Severity
+    from qoslint.core.results.report import Report
+    from qoslint.gate.comparing.comparison import compare
 
 __version__ = "0.1.0"
 __all__ = [
@@ -27,11 +27,11 @@ __all__ = [
 
 _MODULES = {
     "api": ("Project", "Result", "load"),
-    "gate.comparison": ("compare",),
+    "gate.comparing.comparison": ("compare",),
     "config.overrides": ("Options",),
     "core.errors": ("QoslintError",),
-    "core.findings": ("Finding", "Severity"),
-    "core.report": ("Report",),
+    "core.results.findings": ("Finding", "Severity"),
+    "core.results.report": ("Report",),
 }
 
 

@@ -34,7 +34,7 @@ def _report_irrelevant_commit() -> bool:
 
     from qoslint.core.errors import QoslintError
     from qoslint.git.hook import NOTHING_STAGED, HookScope, detect_hook_run
-    from qoslint.source.git_metadata import find_git_root
+    from qoslint.source.files.git_metadata import find_git_root
 
     try:
         root = find_git_root(Path.cwd())

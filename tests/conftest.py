@@ -18,7 +18,7 @@ from hypothesis import settings
 from qoslint.api import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
-from qoslint.core import process
+from qoslint.core.system import process
 from qoslint.git.branches import CI_REVISION_VARIABLES
 from qoslint.project import plugin_loader
 from qoslint.project.plugin_loader import load_builtin_plugins

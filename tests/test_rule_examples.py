@@ -10,8 +10,8 @@ import pytest
 
 from qoslint.cli.rule_examples import fix_example, run_example
 from qoslint.config.rule_pages import RulePage, list_builtin_checks
-from qoslint.core.findings import Problem
 from qoslint.core.package_data import find_data_dir
+from qoslint.core.results.findings import Problem
 from qoslint.core.schema import validate_json
 from qoslint.engine.kinds import CHECK_KINDS
 from qoslint.engine.registry import extract_first_sentence

@@ -9,11 +9,8 @@ from itertools import islice
 from typing import NamedTuple
 
 from qoslint.cluster.admission.wording import format_resource_name
-from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.cluster import Cluster, list_priority_class_names
-from qoslint.cluster.assembly.inventory import Inventory
-from qoslint.cluster.assembly.scopes import is_scope_object
-from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.inventory import Inventory
 from qoslint.cluster.manifests.api_types import (
     ApiType,
     describe_unserved_type,
@@ -38,8 +35,11 @@ from qoslint.cluster.manifests.quantities import (
 )
 from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
 from qoslint.cluster.manifests.workloads import Workload
+from qoslint.cluster.membership.assignment import ClusterRouter
+from qoslint.cluster.scopes import is_scope_object
+from qoslint.cluster.spec import ClusterSpec
 from qoslint.core.fields import as_mapping, get_field, iter_children
-from qoslint.core.findings import (
+from qoslint.core.results.findings import (
     OBJECT,
     FieldPart,
     FieldRef,

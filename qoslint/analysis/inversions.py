@@ -24,7 +24,7 @@ from qoslint.analysis.expectations.protected import can_exceed_request
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import get_default_priority
-from qoslint.cluster.assembly.expectations import ExpectOutlives, ExpectProtected
+from qoslint.cluster.expectations import ExpectOutlives, ExpectProtected
 from qoslint.eviction.population import NodePod
 from qoslint.eviction.usage import EvictionCandidate
 from qoslint.k8s.api.pod import MEMORY, is_critical_pod

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from qoslint.cluster.nodes.configuration import RESERVATION_FIELDS, NodeConfiguration
 from qoslint.cluster.nodes.kubelet import EVICTION_HARD, Kubelet
 from qoslint.cluster.nodes.profile import KubeletField
-from qoslint.core.findings import FieldRef
+from qoslint.core.results.findings import FieldRef
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE
 from qoslint.k8s.api.quantity import QuantityError, parse_quantity
 from qoslint.k8s.gocompat.duration import parse_duration

@@ -8,8 +8,8 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.admission.steps import AdmissionStep, build_admission_step
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.assembly.scopes import NamespaceScope
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS
+from qoslint.cluster.scopes import NamespaceScope
 from qoslint.k8s.admission.chain import admit_pod
 from qoslint.k8s.api.admission_outcome import AdmissionOutcome, AdmissionRejection, AdmissionStage
 from qoslint.k8s.api.workloads import decode_pod_spec

@@ -20,7 +20,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.cluster.admission.lifecycle import BATCH_KINDS
 from qoslint.cluster.assembly.cluster import get_default_priority
-from qoslint.core.findings import OBJECT, BuiltinProblem, FieldPart, FieldRef, Problem
+from qoslint.core.results.findings import OBJECT, BuiltinProblem, FieldPart, FieldRef, Problem
 from qoslint.k8s.api.qos import QOSClass
 
 PRIORITY_CLASS_PATH = ("priorityClassName",)

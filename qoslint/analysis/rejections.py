@@ -9,7 +9,7 @@ from qoslint.cluster.admission.rejections import WorkloadRejection
 from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import format_container_clause, locate_defaults
 from qoslint.core.errors import correct_typo, find_closest_match
-from qoslint.core.findings import OBJECT, BuiltinProblem, Problem, Severity
+from qoslint.core.results.findings import OBJECT, BuiltinProblem, Problem, Severity
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.admission.runtime_classes import RUNTIME_CLASS_KIND
 from qoslint.k8s.api.admission_outcome import RejectionReason

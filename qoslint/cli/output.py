@@ -21,9 +21,9 @@ from qoslint.cli.streams import detect_layout, print_stderr
 from qoslint.config.paths import escapes_repository
 from qoslint.core.errors import UsageError
 from qoslint.core.escaping import escape_ci_commands, sanitize_text
-from qoslint.core.findings import Notice, NoticeKind
-from qoslint.core.gaps import GapGroup
-from qoslint.core.report import Coverage
+from qoslint.core.results.findings import Notice, NoticeKind
+from qoslint.core.results.gaps import GapGroup
+from qoslint.core.results.report import Coverage
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_with_and
 from qoslint.reports.check.gaps import (

@@ -14,16 +14,16 @@ from qoslint.config.lookup import ProjectInputs, find_project
 from qoslint.config.plugins import PluginRegistry
 from qoslint.config.rule_pages import AFTER_DIR, BEFORE_DIR, RuleExample, RulePage
 from qoslint.core.errors import PluginError, QoslintError, format_suggestion
-from qoslint.core.findings import Finding
-from qoslint.core.report import Report
+from qoslint.core.results.findings import Finding
+from qoslint.core.results.report import Report
 from qoslint.fixing.draft import fix
-from qoslint.gate.checkouts import RevisionInput, RevisionPair
-from qoslint.gate.gate import check_change
-from qoslint.gate.revisions import Revisions
+from qoslint.gate.check import check_change
+from qoslint.gate.revisions.checkouts import RevisionInput, RevisionPair
+from qoslint.gate.revisions.pairs import Revisions
 from qoslint.project.run_spec import Needs, RunSpec
 from qoslint.reports.diff.document import WORK_TREE, ComparedRevision
 from qoslint.source.document import InvalidDocument, Source, parse_documents
-from qoslint.source.worktree import MANIFEST_SUFFIXES
+from qoslint.source.files.worktree import MANIFEST_SUFFIXES
 
 ExampleFindingKey: TypeAlias = tuple[str, str, str, tuple[str, ...]]
 """A finding's identity without line numbers: rule, file, field and objects."""

@@ -15,10 +15,10 @@ from typing import TypeVar, cast
 from qoslint.api import Project
 from qoslint.config.lookup import find_work_tree
 from qoslint.config.paths import format_relative_path
-from qoslint.core.findings import Finding, Location
-from qoslint.core.gaps import Gap
+from qoslint.core.results.findings import Finding, Location
+from qoslint.core.results.gaps import Gap
 from qoslint.project.check import CheckResult
-from qoslint.source.worktree import STDIN
+from qoslint.source.files.worktree import STDIN
 
 _Document = TypeVar("_Document")
 _QUOTED_PATH_ARGUMENTS = ("file", "chart")

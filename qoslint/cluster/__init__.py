@@ -1,1 +1,1 @@
-"""The clusters of a project: objects, nodes, mutation and admission."""
+"""The clusters of a project. The modules here are the vocabulary that the subpackages share."""

@@ -17,7 +17,7 @@ from qoslint.config.file import (
     read_input_text,
 )
 from qoslint.core.errors import UsageError
-from qoslint.core.findings import Baseline, FindingKey
+from qoslint.core.results.findings import Baseline, FindingKey
 
 _SCHEMA_VERSION = 1
 

@@ -9,7 +9,7 @@ from functools import cache, partial
 from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.spec import ClusterSpec
 from qoslint.config.file import ConfigFile
 from qoslint.config.paths import (
     ConfigPathError,
@@ -28,9 +28,9 @@ from qoslint.remote.references import parse_chart_url
 from qoslint.renderers.options import ChartEnvironment, RemoteRelease, derive_release_name
 from qoslint.renderers.records import HelmParameter
 from qoslint.source.document import parse_if_text
-from qoslint.source.encoding import read_text
-from qoslint.source.paths import has_wildcard
-from qoslint.source.worktree import WorkTree
+from qoslint.source.files.encoding import read_text
+from qoslint.source.files.paths import has_wildcard
+from qoslint.source.files.worktree import WorkTree
 
 _CHART_FILE = "Chart.yaml"
 _ENTRY_PATH_LENGTH = len(("charts", 0))

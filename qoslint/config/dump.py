@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import zip_longest
 from typing import NamedTuple
 
-from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.spec import ClusterSpec
 from qoslint.config.loader import Config
 from qoslint.core.escaping import sanitize_text
 from qoslint.core.fields import as_mapping
@@ -21,8 +21,8 @@ from qoslint.renderers.helm.strvals import typed_val
 from qoslint.renderers.options import ChartEnvironment
 from qoslint.renderers.records import HelmParameter
 from qoslint.renderers.target import CommandSpec, RenderTarget
-from qoslint.source.annotated_yaml import AnnotatedLine, format_flow_value
-from qoslint.source.worktree import MANIFEST_SUFFIXES
+from qoslint.source.edit.annotated_yaml import AnnotatedLine, format_flow_value
+from qoslint.source.files.worktree import MANIFEST_SUFFIXES
 
 _DEFAULT = "default"
 

@@ -16,14 +16,14 @@ from qoslint.config.paths import (
 )
 from qoslint.core import schema
 from qoslint.core.errors import ConfigError
-from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
+from qoslint.core.results.findings import FieldPart, FieldRef, Location, ObjectId
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath, Position, Span, format_field_path
 from qoslint.core.text import truncate
 from qoslint.source.document import Document, InvalidDocument, parse_all_documents
-from qoslint.source.encoding import NotTextError, decode_text
+from qoslint.source.files.encoding import NotTextError, decode_text
+from qoslint.source.files.worktree import UnreadableFileError, WorkTree
 from qoslint.source.locations import DocumentIndex, locate_field, locate_refs
-from qoslint.source.worktree import UnreadableFileError, WorkTree
 
 _MAX_BYTES = 5 * 1024 * 1024
 """A limit for untrusted input; 10,000 clusters take 4 MiB."""

@@ -9,8 +9,8 @@ import stat
 from collections.abc import Iterator
 from pathlib import Path
 
-from qoslint.source.git_metadata import iter_git_roots
-from qoslint.source.paths import has_wildcard
+from qoslint.source.files.git_metadata import iter_git_roots
+from qoslint.source.files.paths import has_wildcard
 
 
 class ConfigPathError(ValueError):

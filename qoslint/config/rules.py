@@ -11,7 +11,7 @@ from qoslint.cluster.manifests.suppressions import Suppression
 from qoslint.config.file import ConfigFile
 from qoslint.config.rule_pages import RulePack, RulePage, validate_options
 from qoslint.core.errors import PluginError, UsageError, format_suggestion
-from qoslint.core.findings import Baseline, Severity
+from qoslint.core.results.findings import Baseline, Severity
 from qoslint.core.schema import Json, freeze_json
 from qoslint.core.span import FieldPath
 

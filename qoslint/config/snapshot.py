@@ -16,9 +16,9 @@ from qoslint.config.file import ConfigFile, check_value_limit, parse_config_text
 from qoslint.config.paths import list_files
 from qoslint.core.errors import ConfigError, format_suggestion
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import Notice
-from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.measurements import MeasuredUsage, UsageEvidence, UsageResource
+from qoslint.core.results.findings import Notice
+from qoslint.core.results.gaps import Gap, GapCause
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_truncated, join_with_and

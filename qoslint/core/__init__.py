@@ -1,1 +1,1 @@
-"""Shared records and utilities: findings, spans, errors, cache and processes."""
+"""The basic records and utilities that every package uses, such as spans, errors and schemas."""

@@ -6,7 +6,7 @@ import datetime
 from enum import StrEnum
 from typing import NamedTuple
 
-from qoslint.core.findings import FieldRef
+from qoslint.core.results.findings import FieldRef
 from qoslint.k8s.api.quantity import format_bytes
 
 

@@ -16,10 +16,10 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
-from qoslint.cluster.assembly.scopes import NamespaceScope
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.nodes.kubelet import Kubelet
-from qoslint.core.findings import FieldPart
+from qoslint.cluster.scopes import NamespaceScope
+from qoslint.core.results.findings import FieldPart
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.diff.fields import diff_json, diff_templates, format_field_value
 from qoslint.diff.nodes import diff_node_fields

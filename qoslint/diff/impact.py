@@ -6,7 +6,7 @@ from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from qoslint.core.findings import FieldRef, Location
+from qoslint.core.results.findings import FieldRef, Location
 from qoslint.diff.records import (
     CauseKind,
     ChangeCause,

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.nodes.kubelet import Kubelet, find_configured_threshold
-from qoslint.core.findings import FieldRef
+from qoslint.core.results.findings import FieldRef
 from qoslint.core.schema import thaw_json
 from qoslint.core.span import format_field_path
 from qoslint.diff.fields import diff_json

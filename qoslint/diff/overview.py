@@ -12,7 +12,7 @@ from qoslint.cluster.admission.summary import get_pod_status
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS, iter_authored_containers
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str
 from qoslint.core.grouping import group_by
-from qoslint.core.report import PodChange
+from qoslint.core.results.report import PodChange
 from qoslint.diff.matching import pair_clusters, pair_workloads
 from qoslint.diff.moves import iter_shown_effects
 from qoslint.diff.properties import (

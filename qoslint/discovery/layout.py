@@ -11,7 +11,7 @@ from functools import cached_property, partial
 from typing import NamedTuple, TypeVar
 
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 from qoslint.core.serialization import register_types
 from qoslint.core.span import walk_fields
 from qoslint.discovery import patches
@@ -33,10 +33,10 @@ from qoslint.source.document import (
     parse_valid_documents,
     try_load_yaml,
 )
-from qoslint.source.encoding import read_text
-from qoslint.source.paths import find_enclosing, join_path
-from qoslint.source.recorder import RecordingTree
-from qoslint.source.worktree import (
+from qoslint.source.files.encoding import read_text
+from qoslint.source.files.paths import find_enclosing, join_path
+from qoslint.source.files.recorder import RecordingTree
+from qoslint.source.files.worktree import (
     KUSTOMIZATION_FILE_NAMES,
     MANIFEST_SUFFIXES,
     MAX_DIRECTORY_DEPTH,

@@ -19,7 +19,7 @@ from qoslint.renderers.kustomize.references import (
     iter_included_files,
 )
 from qoslint.source.document import Document, Source, parse_documents
-from qoslint.source.paths import join_path
+from qoslint.source.files.paths import join_path
 
 _RESOURCES = re.compile(r"\bresources\b")
 _LITERAL = re.compile(r"[\w.-]*+")

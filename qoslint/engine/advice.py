@@ -17,11 +17,11 @@ from __future__ import annotations
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.lifecycle import is_hook, is_stateful
-from qoslint.cluster.assembly.names import rank_environment
+from qoslint.cluster.names import rank_environment
 from qoslint.config.rule_pages import RulePage
-from qoslint.core.findings import Location, Severity
+from qoslint.core.results.findings import Location, Severity
+from qoslint.source.files.remote import is_mounted
 from qoslint.source.path_roles import is_vendored
-from qoslint.source.remote import is_mounted
 
 _INPUT_FAMILY = "QOS9"
 

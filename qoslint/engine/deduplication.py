@@ -13,8 +13,8 @@ from dataclasses import replace
 from itertools import chain
 from typing import TypeAlias
 
-from qoslint.cluster.assembly.names import describe_place, rank_environment
-from qoslint.core.findings import (
+from qoslint.cluster.names import describe_place, rank_environment
+from qoslint.core.results.findings import (
     OBJECT,
     Edit,
     Finding,
@@ -33,8 +33,8 @@ from qoslint.engine.advice import get_list_order
 from qoslint.engine.fixes import compute_fixes
 from qoslint.engine.locations import find_container_path
 from qoslint.engine.runner import Violation
-from qoslint.source.annotated_yaml import format_flow_value
 from qoslint.source.document import Document
+from qoslint.source.edit.annotated_yaml import format_flow_value
 from qoslint.source.locations import DocumentIndex
 
 _PRESET_WARNING = (

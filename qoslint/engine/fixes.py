@@ -15,7 +15,7 @@ from itertools import chain
 
 from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.core.fields import as_str
-from qoslint.core.findings import Edit, Finding, Replacement, SetField
+from qoslint.core.results.findings import Edit, Finding, Replacement, SetField
 from qoslint.core.span import FieldPath, LineIndex, get_at_path
 from qoslint.engine.runner import Violation
 from qoslint.source.document import Document, load_yaml

@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from enum import Enum, IntEnum, auto
 
 from qoslint.cluster.admission.effective_pod import Fact
-from qoslint.cluster.assembly.spec import EXPECTATION_KEYWORD, PRIORITY_KEYWORD
 from qoslint.cluster.mutation.generation import GENERATOR_KINDS
+from qoslint.cluster.spec import EXPECTATION_KEYWORD, PRIORITY_KEYWORD
 from qoslint.config.loader import Config
 from qoslint.engine import subjects
 from qoslint.engine.subjects import CheckInput, CheckSubject

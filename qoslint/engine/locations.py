@@ -10,7 +10,7 @@ from dataclasses import replace
 from functools import cache
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.findings import (
+from qoslint.core.results.findings import (
     FieldPart,
     FieldRef,
     Finding,
@@ -21,9 +21,9 @@ from qoslint.core.findings import (
 from qoslint.core.span import FILE_START, FieldPath, Position, Span, split_lines
 from qoslint.engine.runner import Violation
 from qoslint.source.document import Document
-from qoslint.source.encoding import NotTextError, decode_text
+from qoslint.source.files.encoding import NotTextError, decode_text
+from qoslint.source.files.worktree import STDIN
 from qoslint.source.locations import DocumentIndex, locate_fields, locate_refs
-from qoslint.source.worktree import STDIN
 
 _CONTAINER_FIELDS = ("containers", "initContainers", "ephemeralContainers")
 

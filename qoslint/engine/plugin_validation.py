@@ -23,7 +23,7 @@ from qoslint.config.rule_pages import (
 )
 from qoslint.core import schema
 from qoslint.core.errors import PluginError, format_suggestion
-from qoslint.core.findings import FieldPart, FieldRef, ObjectId
+from qoslint.core.results.findings import FieldPart, FieldRef, ObjectId
 from qoslint.core.schema import Json
 from qoslint.core.span import format_field_path
 from qoslint.engine.kinds import CHECK_KINDS
@@ -31,8 +31,8 @@ from qoslint.engine.registry import Check, import_check
 from qoslint.k8s.api.features import DEFAULT_VERSION
 from qoslint.plugin import hooks
 from qoslint.source.document import Document, Source, load_yaml
-from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_field
+from qoslint.source.syntax.loader import YamlError
 
 
 def call_hooks(plugin: object, name: str) -> PluginContribution:

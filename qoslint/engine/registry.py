@@ -12,8 +12,8 @@ from typing import NamedTuple
 from qoslint.config.rule_pages import RuleOptions, RulePack, RulePage, RuleTrait, resolve_options
 from qoslint.config.rules import RuleSettings, load_pages
 from qoslint.core.errors import PluginError, UsageError
-from qoslint.core.findings import Problem, Severity
-from qoslint.core.report import RuleInfo
+from qoslint.core.results.findings import Problem, Severity
+from qoslint.core.results.report import RuleInfo
 from qoslint.engine.kinds import CHECK_KINDS, CheckKind, Input
 
 _SENTENCE_END = re.compile(r"[.!?] (?=[A-Z])")

@@ -21,17 +21,17 @@ from qoslint.analysis.expectations.unmatched import find_unmatched_expectations
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, iter_namespaces
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload, Fact
 from qoslint.cluster.admission.node_evaluation import evaluate_node_configurations
-from qoslint.cluster.assembly.assignment import ClusterRouter
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.assembly.inventory import Inventory
+from qoslint.cluster.inventory import Inventory
 from qoslint.cluster.manifests.kinds import WorkloadKind
 from qoslint.cluster.manifests.main_container import find_main_container
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import Workload
+from qoslint.cluster.membership.assignment import ClusterRouter
 from qoslint.config.loader import Config
-from qoslint.core.findings import FieldRef, Location, ObjectId
-from qoslint.core.gaps import Gap
 from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import FieldRef, Location, ObjectId
+from qoslint.core.results.gaps import Gap
 from qoslint.core.span import FieldPath
 from qoslint.discovery.result import (
     DiscardingKey,

@@ -13,7 +13,7 @@ from dataclasses import replace
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, build_cluster_kubelet
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.nodes.profile import NodeProfile
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.eviction.usage import compute_max_memory
 from qoslint.k8s.api.pod import MEMORY, ResourceList
 from qoslint.k8s.api.pod_resources import pod_requests

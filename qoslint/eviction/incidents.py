@@ -35,7 +35,7 @@ from qoslint.k8s.eviction.node_logs import (
     find_status_message,
 )
 from qoslint.source.document import load_yaml
-from qoslint.source.loader import YamlError
+from qoslint.source.syntax.loader import YamlError
 
 _NAME = r"[-.a-z0-9]{1,253}"
 _AGE = r"(?:[0-9]\w{1,12}|<\w{1,12}>)(?: \(x[0-9]+ over \w+\))?"

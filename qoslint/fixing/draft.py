@@ -11,7 +11,7 @@ from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
-from qoslint.core.findings import Finding
+from qoslint.core.results.findings import Finding
 from qoslint.core.span import walk_fields
 from qoslint.engine.fixes import apply_fixes
 from qoslint.engine.kinds import Extent
@@ -42,9 +42,9 @@ from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.document import LocationQuery
 from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.edit.rewrite import FileRewrite, is_read_only, prepare_rewrite
+from qoslint.source.files.paths import PathSet
+from qoslint.source.files.worktree import WorkTree
 from qoslint.source.locations import locate_queries
-from qoslint.source.paths import PathSet
-from qoslint.source.worktree import WorkTree
 from qoslint.usage.guards import is_generated
 
 _MAX_PASSES = 10

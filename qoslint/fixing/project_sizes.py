@@ -10,9 +10,9 @@ from typing import TypeAlias
 from qoslint.analysis.quotas import count_pods
 from qoslint.analysis.side_effects import ClusterSizes
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.assembly.names import describe_place, get_shown_name
-from qoslint.core.findings import OBJECT
+from qoslint.cluster.names import describe_place, get_shown_name
 from qoslint.core.measurements import UsageResource
+from qoslint.core.results.findings import OBJECT
 from qoslint.diff.upgrades import count_replicas
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.targets import TargetStatus
@@ -25,7 +25,7 @@ from qoslint.renderers.records import ChartSpec, Overlay
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.document import Document
-from qoslint.source.paths import is_under_any
+from qoslint.source.files.paths import is_under_any
 from qoslint.usage.sizing import get_amount
 
 _VALUE_CARRIERS = frozenset({*DEPLOYING_KINDS, "ConfigMap", "Secret"})

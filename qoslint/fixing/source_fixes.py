@@ -17,17 +17,17 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.analysis.side_effects import find_side_effects
-from qoslint.core.findings import Edit, Finding, Replacement, SetField
 from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import Edit, Finding, Replacement, SetField
 from qoslint.core.span import LineIndex, Position, Span, get_at_path
 from qoslint.engine.fixes import apply_fixes, resolve_edit
 from qoslint.fixing.project_sizes import ProjectSizes, Readmit
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import UnsafeEditError, build_change_tree, is_change_applied
 from qoslint.source.embedded import is_unmapped_entry
-from qoslint.source.encoding import is_sops_encrypted
+from qoslint.source.files.encoding import is_sops_encrypted
+from qoslint.source.files.paths import PathSet
 from qoslint.source.locations import DocumentIndex
-from qoslint.source.paths import PathSet
 from qoslint.usage.guards import is_generated
 
 _MAX_RENDERS = 20

@@ -17,7 +17,7 @@ from typing import NamedTuple
 from qoslint.git.copy_directory import MAX_IN_MEMORY_BYTES
 from qoslint.git.partial_clones import FetchedObjects, list_present_objects
 from qoslint.git.process import PARTIAL_CLONE_ADVICE, Git, GitError, run_git
-from qoslint.source.worktree import UnreadableFileError, WorkTree, compute_blob_id
+from qoslint.source.files.worktree import UnreadableFileError, WorkTree, compute_blob_id
 
 _MAX_BATCH_BYTES = 4 << 20
 _SHA1_LENGTH = 40

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from qoslint.core.errors import UsageError
 from qoslint.git.process import find_git, run_git_unchecked
-from qoslint.source.git_metadata import read_git_file
+from qoslint.source.files.git_metadata import read_git_file
 
 BRANCH_PREFIXES = {"HEAD": "refs/heads/", "refs/remotes/origin/HEAD": "refs/remotes/origin/"}
 """The symbolic refs of the current and the default branch, and how their targets start."""

@@ -9,11 +9,11 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from qoslint.core.errors import UsageError
-from qoslint.core.scratch import SHARED_MEMORY, ScratchDirectory
+from qoslint.core.system.scratch import SHARED_MEMORY, ScratchDirectory
 from qoslint.git.branches import BRANCH_PREFIXES, read_branch
-from qoslint.source.git_metadata import read_git_file
-from qoslint.source.paths import iter_parents
-from qoslint.source.worktree import MAX_DIRECTORY_DEPTH
+from qoslint.source.files.git_metadata import read_git_file
+from qoslint.source.files.paths import iter_parents
+from qoslint.source.files.worktree import MAX_DIRECTORY_DEPTH
 
 MAX_IN_MEMORY_BYTES = 64 << 20
 _FILE_OVERHEAD = 4 << 10

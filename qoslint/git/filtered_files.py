@@ -18,9 +18,9 @@ from qoslint.git.blobs import Blob
 from qoslint.git.listing import find_target_directories, is_harmless_file
 from qoslint.git.process import Git, run_git
 from qoslint.git.revision_tree import RevisionTree
-from qoslint.source.attributes import ATTRIBUTES_FILE, find_filter
-from qoslint.source.encoding import identify_stand_in
-from qoslint.source.worktree import SkipReason, UnreadableFileError, WorkTree
+from qoslint.source.files.attributes import ATTRIBUTES_FILE, find_filter
+from qoslint.source.files.encoding import identify_stand_in
+from qoslint.source.files.worktree import SkipReason, UnreadableFileError, WorkTree
 
 _INDEX_ENTRY = re.compile(
     rb"\d+ (?P<id>\w+) \d\t(?P<path>[^\0]+)\0"

@@ -15,8 +15,8 @@ from functools import cached_property
 from qoslint.git.blobs import Blob, BlobReader
 from qoslint.git.listing import REGULAR_MODES, GitTreeEntry, read_index
 from qoslint.git.process import Git
-from qoslint.source.encoding import identify_stand_in
-from qoslint.source.worktree import WorkTree, compute_blob_id
+from qoslint.source.files.encoding import identify_stand_in
+from qoslint.source.files.worktree import WorkTree, compute_blob_id
 
 
 class _Index:

@@ -12,8 +12,12 @@ from qoslint.git.blobs import Blob, BlobReader
 from qoslint.git.partial_clones import list_missing_objects
 from qoslint.git.process import Git, GitError, run_git
 from qoslint.git.revisions import INDEX, Commit, WorktreeFiles, iter_staged_changes, resolve_head
-from qoslint.source.paths import iter_parents
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MAX_DIRECTORY_DEPTH, MAX_FILE_BYTES
+from qoslint.source.files.paths import iter_parents
+from qoslint.source.files.worktree import (
+    KUSTOMIZATION_FILE_NAMES,
+    MAX_DIRECTORY_DEPTH,
+    MAX_FILE_BYTES,
+)
 
 _HARMLESS_SUFFIXES = (
     *(".md", ".mdx", ".rst", ".adoc", ".pdf", ".drawio"),

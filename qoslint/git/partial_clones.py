@@ -10,9 +10,9 @@ from __future__ import annotations
 import os
 from collections.abc import Collection
 
-from qoslint.core.process import MIB, ProcessLimits, run_process
-from qoslint.core.scratch import ScratchDirectory
-from qoslint.core.user_environment import build_user_environment
+from qoslint.core.system.process import MIB, ProcessLimits, run_process
+from qoslint.core.system.scratch import ScratchDirectory
+from qoslint.core.system.user_environment import build_user_environment
 from qoslint.git.process import Git, GitError, run_git, run_git_unchecked
 
 _LIMITS = ProcessLimits(300, 300, 4096 * MIB, 2048 * MIB, is_isolated=False)

@@ -14,8 +14,8 @@ from functools import cached_property
 from qoslint.git.blobs import Blob, BlobReader
 from qoslint.git.copy_directory import MAX_IN_MEMORY_BYTES, CopyDirectory
 from qoslint.git.listing import find_target_directories, is_harmless_file
-from qoslint.source.remote import is_mounted
-from qoslint.source.worktree import SkipReason, Symlink, WalkRoot, WorkTree
+from qoslint.source.files.remote import is_mounted
+from qoslint.source.files.worktree import SkipReason, Symlink, WalkRoot, WorkTree
 
 _PATH_MAX = 4096
 

@@ -24,7 +24,7 @@ from dataclasses import replace
 from functools import cache
 from typing import Any, TypeAlias, TypeVar
 
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.results.findings import Notice, NoticeKind
 from qoslint.core.serialization import compute_digest, register_constant, register_types
 from qoslint.core.span import FileLine
 from qoslint.gitops.go_templates import GoTemplateEngine
@@ -43,7 +43,7 @@ from qoslint.renderers.target import (
     UnresolvedTarget,
 )
 from qoslint.source.document import ApplyMethod, Document, ListedDirectory, RemoteDependency, Source
-from qoslint.source.recorder import Recorder
+from qoslint.source.files.recorder import Recorder
 
 _Target = TypeVar("_Target", bound=RenderTarget | UnresolvedTarget)
 Job: TypeAlias = tuple[tuple[object, ...], Callable[[], Iterable[object]]]

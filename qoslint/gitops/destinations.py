@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from qoslint.core.fields import Fields, get_field, get_str
-from qoslint.core.findings import Remark
+from qoslint.core.results.findings import Remark
 from qoslint.gitops.applying import find_default_method
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.renderers.target import RenderTarget

@@ -1,8 +1,8 @@
-"""The doubts that arise while a GitOps object is resolved; see `core.verdicts`."""
+"""The doubts that arise while a GitOps object is resolved; see `core.results.verdicts`."""
 
 from __future__ import annotations
 
-from qoslint.core.doubts import Doubt, DoubtKind, Doubts
+from qoslint.core.results.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.serialization import compute_digest
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.values import build_release_values

@@ -15,7 +15,7 @@ from functools import lru_cache
 from typing import TypeAlias
 
 from qoslint.gitops.repository import LimitError
-from qoslint.source.paths import has_wildcard
+from qoslint.source.files.paths import has_wildcard
 
 GlobMatcher: TypeAlias = Callable[[str], bool]
 

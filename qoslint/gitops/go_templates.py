@@ -23,12 +23,12 @@ from itertools import chain, pairwise
 from pathlib import Path
 from typing import NamedTuple, TypeAlias, TypeVar
 
-from qoslint.core.cache import NO_CACHE, Cache
 from qoslint.core.fields import Fields, as_string_map, get_field
 from qoslint.core.grouping import group_by
-from qoslint.core.process import DEFAULT_LIMITS
-from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.serialization import decode_record, encode_record, register_types
+from qoslint.core.system.cache import NO_CACHE, Cache
+from qoslint.core.system.process import DEFAULT_LIMITS
+from qoslint.core.system.scratch import ScratchDirectory
 from qoslint.gitops.tpl_function import build_tpl_helper, find_new_text
 from qoslint.renderers.errors import RendererUnavailableError, TemplateError
 from qoslint.renderers.helm.renderers import HelmRequest, HelmResponse

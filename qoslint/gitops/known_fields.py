@@ -16,8 +16,8 @@ from typing import TypeAlias
 
 from qoslint.core.errors import correct_typo
 from qoslint.core.fields import as_list, as_mapping, as_str, get_field
-from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.package_data import find_data_dir
+from qoslint.core.results.gaps import Gap, GapCause
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.core.text import join_with_or
 from qoslint.gitops.objects import GitOpsObject, TargetResolution

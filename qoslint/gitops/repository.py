@@ -16,10 +16,10 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.doubts import Doubts
 from qoslint.core.fields import Fields, get_str, is_true, iter_strings
-from qoslint.core.findings import Notice, NoticeKind, Remark
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.doubts import Doubts
+from qoslint.core.results.findings import Notice, NoticeKind, Remark
+from qoslint.core.results.gaps import GapCause
 from qoslint.core.serialization import compute_digest, register_types
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.doubts import ASSUMED_REPOSITORY, IGNORED_FILE, UNKNOWN_INPUT
@@ -29,9 +29,9 @@ from qoslint.remote.references import FETCH_COMMAND, RemoteChart, format_remedy,
 from qoslint.renderers.records import ArgoCluster, DocumentOrigin
 from qoslint.renderers.target import UnresolvedTarget, has_blank_word
 from qoslint.source.document import RemoteDependency, parse_valid_documents, try_load_yaml
-from qoslint.source.paths import iter_parents, join_under_root
-from qoslint.source.recorder import Recorder
-from qoslint.source.remote import RemoteSource, is_mounted, redact_url, split_mount
+from qoslint.source.files.paths import iter_parents, join_under_root
+from qoslint.source.files.recorder import Recorder
+from qoslint.source.files.remote import RemoteSource, is_mounted, redact_url, split_mount
 
 ReadText: TypeAlias = Callable[[str], str | None]
 """A function from a root-relative path to the file's text, or None if unreadable."""

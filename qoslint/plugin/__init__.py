@@ -9,7 +9,7 @@ from qoslint.cluster.admission.rejections import WorkloadRejection
 from qoslint.cluster.manifests.selectors import matches_any_wildcard
 from qoslint.config.rule_pages import RuleOptions, RulePack
 from qoslint.core.escaping import escape_hidden
-from qoslint.core.findings import (
+from qoslint.core.results.findings import (
     OBJECT,
     FieldPart,
     FieldRef,
@@ -21,7 +21,7 @@ from qoslint.core.findings import (
     Severity,
     SourceTextLookup,
 )
-from qoslint.core.report import Report
+from qoslint.core.results.report import Report
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.eviction.groups import EvictionGroup

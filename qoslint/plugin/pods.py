@@ -22,7 +22,7 @@ from qoslint.cluster.admission.pod_evaluation import (
 from qoslint.cluster.admission.wording import describe_container
 from qoslint.cluster.assembly.cluster import get_default_priority
 from qoslint.cluster.nodes.kubelet import Kubelet
-from qoslint.core.findings import HERE, FieldPart, FieldRef, RelatedField
+from qoslint.core.results.findings import HERE, FieldPart, FieldRef, RelatedField
 from qoslint.core.span import FieldPath
 from qoslint.eviction.groups import EvictionGroup, compute_eviction_group
 from qoslint.eviction.usage import compute_max_memory

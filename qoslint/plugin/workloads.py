@@ -21,7 +21,7 @@ from qoslint.cluster.manifests.selectors import (
 )
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import FieldPart, FieldRef, ObjectId, Problem
+from qoslint.core.results.findings import FieldPart, FieldRef, ObjectId, Problem
 from qoslint.core.span import get_at_path
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.pod_resources import pod_requests

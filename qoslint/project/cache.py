@@ -6,9 +6,9 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-from qoslint.core.cache import ENTRY_NAME, iter_entries, prune_entries
 from qoslint.core.errors import UsageError
-from qoslint.core.scratch import remove_abandoned_directories
+from qoslint.core.system.cache import ENTRY_NAME, iter_entries, prune_entries
+from qoslint.core.system.scratch import remove_abandoned_directories
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, parse_quantity
 from qoslint.reports.cache.document import CacheDocument, CacheSection
 

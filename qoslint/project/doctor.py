@@ -11,8 +11,8 @@ from qoslint import __version__
 from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import find_project
 from qoslint.config.overrides import Options, override_fetch, resolve_cache_dir
-from qoslint.core.confinement import detect_confinement
 from qoslint.core.errors import ConfigError, PluginError
+from qoslint.core.system.confinement import detect_confinement
 from qoslint.k8s.api.features import DEFAULT_VERSION, SUPPORTED_VERSIONS
 from qoslint.project.plugin_loader import diagnose_plugins, load_plugins
 from qoslint.renderers.options import RenderOptions

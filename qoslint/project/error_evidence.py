@@ -1,4 +1,4 @@
-"""The evidence that the project has about each error, from which `core.verdicts` decides."""
+"""The project's evidence about each error, from which `core.results.verdicts` decides."""
 
 from __future__ import annotations
 
@@ -6,13 +6,13 @@ import posixpath
 from collections.abc import Iterator, Mapping
 from functools import cache, cached_property
 
-from qoslint.cluster.assembly.spec import build_kind_filter
+from qoslint.cluster.spec import build_kind_filter
 from qoslint.config.rule_pages import RuleTrait
-from qoslint.core.doubts import Doubt, DoubtKind, Doubts
-from qoslint.core.findings import FieldRef, Severity
+from qoslint.core.results.doubts import Doubt, DoubtKind, Doubts
+from qoslint.core.results.findings import FieldRef, Severity
+from qoslint.core.results.verdicts import DeploymentStatus, Evidence, Fault, Loss
 from qoslint.core.serialization import compute_digest
 from qoslint.core.span import get_at_path
-from qoslint.core.verdicts import DeploymentStatus, Evidence, Fault, Loss
 from qoslint.discovery.inference.deployment_status import DeploymentStatuses
 from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
@@ -21,7 +21,7 @@ from qoslint.project.selection.types import TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
 from qoslint.renderers.secrets import list_placeholder_names
 from qoslint.source.document import Document, InvalidDocument, Route
-from qoslint.source.paths import PathSet
+from qoslint.source.files.paths import PathSet
 
 _INVALID_OBJECT_RULES = ("QOS213", "QOS214")
 _TEMPLATE_DEFAULTS = Doubt(

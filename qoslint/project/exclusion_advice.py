@@ -13,8 +13,8 @@ from itertools import chain, filterfalse
 from posixpath import basename, dirname
 
 from qoslint.core.fields import get_str
-from qoslint.core.findings import Notice, NoticeKind, Severity
-from qoslint.core.verdicts import DeploymentStatus
+from qoslint.core.results.findings import Notice, NoticeKind, Severity
+from qoslint.core.results.verdicts import DeploymentStatus
 from qoslint.discovery.targets import Plan
 from qoslint.engine.runner import Violation
 from qoslint.project.error_evidence import find_subject_document
@@ -22,10 +22,10 @@ from qoslint.project.selection.types import get_route
 from qoslint.project.state import ProjectState
 from qoslint.renderers.kustomize.references import walk_includes
 from qoslint.source.document import Document, InvalidDocument, Route
-from qoslint.source.exclusion import build_exclude_filter, format_exclude_pattern
-from qoslint.source.paths import find_enclosing, iter_parents
-from qoslint.source.remote import is_mounted
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.files.exclusion import build_exclude_filter, format_exclude_pattern
+from qoslint.source.files.paths import find_enclosing, iter_parents
+from qoslint.source.files.remote import is_mounted
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 
 _UNKNOWN_USE = (
     DeploymentStatus.ENTRY_POINT,

@@ -12,14 +12,14 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
-from qoslint.cluster.assembly.assignment import ClusterRouter
-from qoslint.cluster.assembly.inventory import build_inclusion_filter
-from qoslint.cluster.assembly.spec import list_mutator_kinds
+from qoslint.cluster.inventory import build_inclusion_filter
 from qoslint.cluster.manifests.kinds import CONTEXT_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
+from qoslint.cluster.membership.assignment import ClusterRouter
+from qoslint.cluster.spec import list_mutator_kinds
 from qoslint.config.loader import Config
 from qoslint.core.errors import UsageError
-from qoslint.core.gaps import Gap, GapCause
+from qoslint.core.results.gaps import Gap, GapCause
 from qoslint.core.span import FileLine
 from qoslint.core.text import join_truncated
 from qoslint.discovery.plan.scanner import Scanner
@@ -30,10 +30,10 @@ from qoslint.renderers.options import RenderOptions
 from qoslint.renderers.parsing import KindFilter
 from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.document import Document, DocumentKey, InvalidDocument, RenderInfo
+from qoslint.source.files.paths import PathSet, is_under_any
+from qoslint.source.files.remote import RemoteSource
+from qoslint.source.files.worktree import WorkTree
 from qoslint.source.locations import FileSourceMap
-from qoslint.source.paths import PathSet, is_under_any
-from qoslint.source.remote import RemoteSource
-from qoslint.source.worktree import WorkTree
 
 _Item = TypeVar("_Item", bound=Document | InvalidDocument)
 

@@ -23,10 +23,10 @@ from pathlib import Path
 from typing import Literal, TypeAlias
 
 from qoslint.core.errors import UsageError
-from qoslint.core.findings import Notice
-from qoslint.core.gaps import GapCause
-from qoslint.core.scratch import remove_abandoned_directories
+from qoslint.core.results.findings import Notice
+from qoslint.core.results.gaps import GapCause
 from qoslint.core.span import FileLine
+from qoslint.core.system.scratch import remove_abandoned_directories
 from qoslint.core.text import join_truncated
 from qoslint.discovery.result import Discovery
 from qoslint.project.cache import prune_cache, read_size_limit
@@ -37,8 +37,8 @@ from qoslint.remote.store import FetchFailure, Mounts, SourceStore, StoredSource
 from qoslint.remote.waiting import WaitingBudget
 from qoslint.renderers.options import RenderOptions
 from qoslint.reports.fetch.document import FetchDocument, RendererRow, SourceRow, SourceStatus
-from qoslint.source.remote import RemoteSource, strip_port
-from qoslint.source.worktree import WorkTree
+from qoslint.source.files.remote import RemoteSource, strip_port
+from qoslint.source.files.worktree import WorkTree
 
 MAX_SOURCES = 2000
 _MAX_ROUNDS = 10

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 from qoslint.core.fields import get_str
-from qoslint.core.findings import FieldRef, Location
+from qoslint.core.results.findings import FieldRef, Location
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.project.state import ProjectState
 from qoslint.renderers.helm.values import parse_parameter_path
@@ -14,8 +14,8 @@ from qoslint.rendering.field_sources import FieldSources, get_document_target
 from qoslint.reports.common.documents import HelmValueJson
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.fields import SourceFiles
+from qoslint.source.files.paths import PathSet
 from qoslint.source.locations import locate_queries, locate_refs
-from qoslint.source.paths import PathSet
 
 
 def describe_helm_value(

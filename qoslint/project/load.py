@@ -9,7 +9,7 @@ from functools import partial
 
 from qoslint.cluster.admission.cluster_evaluation import evaluate_cluster
 from qoslint.cluster.assembly.cluster import assemble_clusters
-from qoslint.cluster.assembly.inventory import Inventory
+from qoslint.cluster.inventory import Inventory
 from qoslint.core.progress import stage
 from qoslint.engine.kinds import Extent
 from qoslint.project.installations.chart_advice import add_chart_advice
@@ -23,9 +23,9 @@ from qoslint.project.secret_data import SecretData
 from qoslint.project.selection.demand import load_needed_parts
 from qoslint.project.state import ProjectState
 from qoslint.rendering.shared_renders import SharedRenders
-from qoslint.source.encoding import read_text
-from qoslint.source.paths import PathSet
-from qoslint.source.recorder import StalePlanError
+from qoslint.source.files.encoding import read_text
+from qoslint.source.files.paths import PathSet
+from qoslint.source.files.recorder import StalePlanError
 
 _LOGGER = logging.getLogger(__name__)
 

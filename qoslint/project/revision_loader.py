@@ -7,11 +7,11 @@ from collections.abc import Iterable
 from functools import partial
 from posixpath import dirname
 
-from qoslint.cluster.assembly.inventory import build_import_filter, build_inclusion_filter
-from qoslint.cluster.assembly.spec import build_kind_filter
+from qoslint.cluster.inventory import build_import_filter, build_inclusion_filter
 from qoslint.cluster.manifests.objects import iter_objects
+from qoslint.cluster.spec import build_kind_filter
 from qoslint.core.errors import UsageError
-from qoslint.core.findings import select_notices
+from qoslint.core.results.findings import select_notices
 from qoslint.discovery.plan.scanner import Scanner
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import Part
@@ -22,9 +22,9 @@ from qoslint.project.run_spec import RunSpec
 from qoslint.renderers.kustomize.references import walk_includes
 from qoslint.renderers.options import RenderOptions
 from qoslint.rendering.shared_renders import SharedRenders
-from qoslint.source.encoding import read_text
-from qoslint.source.paths import PathSet, is_under_any
-from qoslint.source.worktree import WorkTree
+from qoslint.source.files.encoding import read_text
+from qoslint.source.files.paths import PathSet, is_under_any
+from qoslint.source.files.worktree import WorkTree
 
 
 class RevisionLoader:

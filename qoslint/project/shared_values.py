@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import cache
 
-from qoslint.cluster.assembly.names import get_shown_name
+from qoslint.cluster.names import get_shown_name
 from qoslint.core.grouping import group_by
 from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.runner import Violation
@@ -19,8 +19,8 @@ from qoslint.project.state import ProjectState
 from qoslint.project.unseen_deployments import UnseenDeployments
 from qoslint.renderers.records import ChartSpec, Overlay
 from qoslint.renderers.target import DirectorySpec, RenderTarget
-from qoslint.source.paths import PathSet
-from qoslint.source.remote import is_mounted, strip_mounts
+from qoslint.source.files.paths import PathSet
+from qoslint.source.files.remote import is_mounted, strip_mounts
 
 
 class SharedValues:

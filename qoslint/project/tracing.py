@@ -27,7 +27,7 @@ from functools import partial
 
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.suppressions import SuppressionForm
-from qoslint.core.findings import (
+from qoslint.core.results.findings import (
     LISTED_MISSING_REQUESTS,
     BuiltinProblem,
     FieldRef,
@@ -46,8 +46,8 @@ from qoslint.engine.suppression.matching import ScopedSuppression
 from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
 from qoslint.source.document import Document
+from qoslint.source.files.remote import is_mounted
 from qoslint.source.locations import locate_refs
-from qoslint.source.remote import is_mounted
 
 
 def trace_for_filters(

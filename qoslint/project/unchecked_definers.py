@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from qoslint.core.findings import BuiltinProblem, Severity
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.findings import BuiltinProblem, Severity
+from qoslint.core.results.gaps import GapCause
 from qoslint.engine.runner import BoundProblem
 from qoslint.project.state import ProjectState
 from qoslint.renderers.records import ChartSpec

@@ -12,11 +12,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
-from qoslint.core.findings import Finding, Notice, NoticeKind, Severity
+from qoslint.core.results.findings import Finding, Notice, NoticeKind, Severity
 from qoslint.discovery.inference.variants import is_production
 from qoslint.discovery.targets import TargetStatus
-from qoslint.source.exclusion import format_exclude_option
-from qoslint.source.paths import iter_parents
+from qoslint.source.files.exclusion import format_exclude_option
+from qoslint.source.files.paths import iter_parents
 
 _MIN_WARNINGS = 3
 

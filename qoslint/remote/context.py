@@ -10,7 +10,7 @@ from typing import TypeAlias
 
 from qoslint.core.span import FileLine
 from qoslint.remote.references import normalize_repo_url, parse_kustomize_url
-from qoslint.source.remote import RemoteSource, split_mount
+from qoslint.source.files.remote import RemoteSource, split_mount
 
 _URL = re.compile(r"(?:git::)?(?:(?:https?|ssh)://|[\w.-]+@[\w.-]+:)")
 _BROWSER_URL = re.compile(

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from qoslint.core.errors import ConfigError
-from qoslint.source.worktree import UnreadableFileError, WorkTree
+from qoslint.source.files.worktree import UnreadableFileError, WorkTree
 
 LOCK_FILE = "qoslint.lock"
 

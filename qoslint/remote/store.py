@@ -18,12 +18,12 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
 
-from qoslint.core.cache import Cache, mark_used
-from qoslint.core.scratch import ScratchDirectory
+from qoslint.core.system.cache import Cache, mark_used
+from qoslint.core.system.scratch import ScratchDirectory
 from qoslint.remote.causes import GENERAL_REMEDIES, FetchCause
 from qoslint.remote.lock import ResolvedSource
 from qoslint.remote.packages import RendererPackage
-from qoslint.source.worktree import WorkTree
+from qoslint.source.files.worktree import WorkTree
 
 MAX_NEW_BYTES = 4 << 30
 """The most that fetching one revision may add to the cache."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 
-from qoslint.core.gaps import Advice
+from qoslint.core.results.gaps import Advice
 
 HELM_FUNCTIONS = {
     "sha512sum": "3.16",

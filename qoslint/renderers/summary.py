@@ -11,7 +11,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import NamedTuple
 
-from qoslint.source.text_fields import UNKNOWN, find_field_values, find_kinds
+from qoslint.source.syntax.text_fields import UNKNOWN, find_field_values, find_kinds
 
 ANY = UNKNOWN
 """Stands for kinds or namespaces that are not known."""

@@ -14,14 +14,14 @@ import posixpath
 from collections.abc import Callable, Collection
 
 from qoslint.core.fields import as_mapping, get_field, get_str, iter_strings
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.results.findings import Notice, NoticeKind
 from qoslint.renderers.kustomize.chart_releases import has_charts
 from qoslint.renderers.kustomize.spelling import normalize_document
 from qoslint.renderers.records import Overlay
 from qoslint.renderers.target import RenderOutput, RenderTarget
 from qoslint.source.document import parse_valid_documents
-from qoslint.source.paths import join_path
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.files.paths import join_path
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 
 _POD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", "Pod")
 

@@ -37,7 +37,7 @@ from qoslint.renderers.summary import (
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.checkout import Checkout
 from qoslint.rendering.context import RenderContext
-from qoslint.source.paths import is_under_templates
+from qoslint.source.files.paths import is_under_templates
 
 _AFFIX_FIELDS = frozenset({"namePrefix", "nameSuffix"})
 _COPYING_FIELDS = frozenset(

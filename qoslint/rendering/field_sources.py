@@ -23,8 +23,8 @@ from itertools import chain, islice
 from operator import itemgetter
 
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str
-from qoslint.core.findings import Location
 from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import Location
 from qoslint.core.span import FieldPath, get_at_path, get_line_span
 from qoslint.renderers.helm.values import parse_parameter_path, split_layers
 from qoslint.renderers.kustomize.chart_releases import iter_chart_releases
@@ -37,9 +37,9 @@ from qoslint.rendering.patches import OverlayPatches
 from qoslint.rendering.source_maps import find_copied_layer, follow_layer
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, parse_if_text
 from qoslint.source.edit.fields import SourceField, SourceFiles
+from qoslint.source.files.paths import is_under_any
+from qoslint.source.files.remote import is_mounted
 from qoslint.source.locations import locate_queries
-from qoslint.source.paths import is_under_any
-from qoslint.source.remote import is_mounted
 
 _MAX_RELATIVES = 4
 _MAX_NAME_DEPTH = 3

@@ -16,7 +16,7 @@ from qoslint.remote.references import is_fetchable
 from qoslint.remote.semver import is_version_in_range
 from qoslint.renderers.helm.charts import ChartDependency, iter_declared_dependencies
 from qoslint.renderers.kustomize.inputs import TextReader
-from qoslint.source.remote import RemoteSource, is_mounted
+from qoslint.source.files.remote import RemoteSource, is_mounted
 
 _ARCHIVE = re.compile(r"(?:(?P<chart>.*)/)?charts/(?P<stem>[^/]+)\.tgz")
 

@@ -7,9 +7,9 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from typing import Literal, NamedTuple, TypeAlias
 
-from qoslint.core.cache import Cache, CachedJson
-from qoslint.core.findings import FieldPart, Location
+from qoslint.core.results.findings import FieldPart, Location
 from qoslint.core.span import FILE_START, Position, Span
+from qoslint.core.system.cache import Cache, CachedJson
 from qoslint.renderers.target import RenderResult, RenderTarget
 from qoslint.rendering.shared_renders import RenderKey
 from qoslint.rendering.source_maps import OverlaySourceMap, move_to_release_values

@@ -9,9 +9,9 @@ from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.core.cache import mark_used
-from qoslint.core.programs import RejectedProgram
-from qoslint.core.scratch import ScratchDirectory
+from qoslint.core.system.cache import mark_used
+from qoslint.core.system.programs import RejectedProgram
+from qoslint.core.system.scratch import ScratchDirectory
 from qoslint.remote.packages import HELM, KUSTOMIZE, RendererPackage
 from qoslint.renderers.errors import RendererDownloadError, RendererUnavailableError
 from qoslint.renderers.helm import renderers as helm_renderers

@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterable, Iterator
 
 from qoslint.core.fields import get_str
-from qoslint.core.gaps import Advice
+from qoslint.core.results.gaps import Advice
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.renderers.errors import LOOKUP, HelmCause, RenderError, RendererUnavailableError
 from qoslint.renderers.helm.sourcemap.template_lines import guess_template_span
@@ -23,8 +23,8 @@ from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.context import RenderContext
 from qoslint.rendering.post_rendering import kustomize_texts
 from qoslint.source.document import Document, Source, parse_documents
-from qoslint.source.loader import AliasBudget
 from qoslint.source.locations import find_repeated_keys
+from qoslint.source.syntax.loader import AliasBudget
 
 _CAUSE = HelmCause("Flux refuses the output")
 _ADVICE = Advice(

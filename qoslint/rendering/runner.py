@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import zip_longest
 from typing import TypeAlias
 
-from qoslint.core.cache import Cache
-from qoslint.core.findings import Location
+from qoslint.core.results.findings import Location
+from qoslint.core.system.cache import Cache
 from qoslint.renderers.helm.sourcemap.sentinel_renders import RenderedRelease
 from qoslint.renderers.parsing import preload_texts
 from qoslint.renderers.records import ChartSpec, Overlay
@@ -26,9 +26,9 @@ from qoslint.rendering.render_cache import (
 )
 from qoslint.rendering.shared_renders import RenderKey, SharedRenders
 from qoslint.source.document import Document, InvalidDocument, SourceMap
-from qoslint.source.encoding import read_text
-from qoslint.source.loader import AliasBudget
-from qoslint.source.recorder import Recorder
+from qoslint.source.files.encoding import read_text
+from qoslint.source.files.recorder import Recorder
+from qoslint.source.syntax.loader import AliasBudget
 
 _LOGGER = logging.getLogger(__name__)
 

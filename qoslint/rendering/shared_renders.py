@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
 
-from qoslint.core.findings import Location
+from qoslint.core.results.findings import Location
 from qoslint.remote.waiting import WaitingBudget
 from qoslint.renderers.target import RenderOutput, RenderResult
-from qoslint.source.recorder import PlanStore
+from qoslint.source.files.recorder import PlanStore
 
 if TYPE_CHECKING:
     from qoslint.gitops.argocd.application_set import GeneratorOutput

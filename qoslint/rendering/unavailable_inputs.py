@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.verdicts import Fault
+from qoslint.core.results.verdicts import Fault
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.charts import iter_declared_dependencies
 from qoslint.renderers.kustomize.missing_files import find_stubbable_files
 from qoslint.renderers.records import ChartSpec, Overlay
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.checkout import Checkout
-from qoslint.source.availability import UnavailablePath, explain_unavailable, find_stand_in
-from qoslint.source.worktree import WorkTree
+from qoslint.source.files.availability import UnavailablePath, explain_unavailable, find_stand_in
+from qoslint.source.files.worktree import WorkTree
 
 
 def blame_unavailable_input(

@@ -8,10 +8,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from qoslint.core.cache import Cache
 from qoslint.core.grouping import group_by
 from qoslint.core.serialization import decode_record, encode_record, register_types
 from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.system.cache import Cache
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.charts import ChartTree, hide_files, load_chart
 from qoslint.renderers.helm.resource_settings import find_block

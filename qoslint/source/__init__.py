@@ -1,1 +1,1 @@
-"""File access, YAML and JSON parsing, and source positions of fields."""
+"""Source documents, and the positions of their fields."""

@@ -23,10 +23,10 @@ from typing import NamedTuple
 
 from qoslint.core.span import FieldPath, split_lines, walk_fields
 from qoslint.source.document import parse_valid_documents
-from qoslint.source.loader import AliasBudget, AliasLimitError, YamlError, load_document
-from qoslint.source.nodes import YamlNode, parse_nodes
-from qoslint.source.stream import skip_blanks_and_comments
-from qoslint.source.templates import blank_statements, mask_expressions
+from qoslint.source.syntax.loader import AliasBudget, AliasLimitError, YamlError, load_document
+from qoslint.source.syntax.nodes import YamlNode, parse_nodes
+from qoslint.source.syntax.stream import skip_blanks_and_comments
+from qoslint.source.syntax.templates import blank_statements, mask_expressions
 
 MAX_NESTED_STRINGS = 3
 """The depth to which strings are searched for settings, such as the values in an inline patch."""

@@ -8,13 +8,20 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.findings import FieldPart, FieldRef, Location, LossKind, LostValues, ObjectId
 from qoslint.core.progress import stage
+from qoslint.core.results.findings import (
+    FieldPart,
+    FieldRef,
+    Location,
+    LossKind,
+    LostValues,
+    ObjectId,
+)
 from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import FieldPath, LineIndex, Position, Span, get_at_path
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, SourceMap
 from qoslint.source.embedded import Fragment, find_string_content, parse_fragment, select_document
-from qoslint.source.nodes import MappingEntry, YamlNode, get_effective_entries, parse_nodes
+from qoslint.source.syntax.nodes import MappingEntry, YamlNode, get_effective_entries, parse_nodes
 
 _OTHER_SECTION: Mapping[str | int, str] = {"requests": "limits", "limits": "requests"}
 

@@ -17,16 +17,16 @@ from typing import NamedTuple
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.pod_names import PodOwner, PodOwnerIndex
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.assembly.names import describe_place
 from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.names import describe_place
 from qoslint.config.snapshot import Snapshot
-from qoslint.core.findings import Notice
 from qoslint.core.grouping import group_by
 from qoslint.core.measurements import MeasuredUsage
+from qoslint.core.results.findings import Notice
 from qoslint.core.text import format_remainder, join_truncated
 from qoslint.renderers.records import Overlay
 from qoslint.rendering.field_sources import get_document_target
-from qoslint.source.paths import is_under_any
+from qoslint.source.files.paths import is_under_any
 from qoslint.usage.measurements import find_owners
 
 _MAX_LISTED_CLUSTERS = 20

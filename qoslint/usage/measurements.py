@@ -21,9 +21,9 @@ from typing import NamedTuple
 from qoslint.cluster.admission.pod_names import POD_KIND, PodOwner, PodOwnerIndex
 from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.core.errors import format_suggestion_sentence
-from qoslint.core.findings import FieldRef
 from qoslint.core.grouping import group_by
 from qoslint.core.measurements import MeasuredRange, MeasuredUsage, UsageEvidence, UsageResource
+from qoslint.core.results.findings import FieldRef
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.quantity import Quantity
 

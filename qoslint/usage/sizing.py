@@ -24,9 +24,9 @@ from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkl
 from qoslint.cluster.admission.pod_names import PodOwner, build_pod_owner
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.assembly.names import append_place
-from qoslint.core.findings import OBJECT, BuiltinProblem, FieldRef, Problem, SuggestedSize
+from qoslint.cluster.names import append_place
 from qoslint.core.measurements import MeasuredRange, MeasuredUsage, UsageResource
+from qoslint.core.results.findings import OBJECT, BuiltinProblem, FieldRef, Problem, SuggestedSize
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import MEMORY, Pod, ResourceList, Resources

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import pytest
 
-from qoslint.core.findings import Severity
+from qoslint.core.results.findings import Severity
 from tests.argocd.builders import NAME, URL, Refusal
 from tests.argocd.scenarios import SCENARIOS
 from tests.argocd.servers import REFRESH, run_argo_cd

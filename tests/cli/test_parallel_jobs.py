@@ -8,7 +8,7 @@ from unittest import mock
 
 import pytest
 
-from qoslint.core import parallel
+from qoslint.core.system import parallel
 from qoslint.discovery.plan.work_list import WorkList
 
 pytestmark = pytest.mark.slow

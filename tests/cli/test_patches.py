@@ -6,7 +6,7 @@ from unittest import mock
 
 import pytest
 
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 from qoslint.renderers.kustomize import build
 
 pytestmark = pytest.mark.slow

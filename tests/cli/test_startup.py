@@ -33,9 +33,9 @@ UNNEEDED_MODULES = (
         "qoslint.reports.simulate.document",
     ),
     *("qoslint.remote.download", "qoslint.gitops.flux", "qoslint.renderers.helm.rendering"),
-    *("qoslint.renderers.kustomize.build", "qoslint.core.process"),
+    *("qoslint.renderers.kustomize.build", "qoslint.core.system.process"),
     *("qoslint.usage.readers.loader", "qoslint.cluster.nodes.live_nodes", "statistics"),
-    *("qoslint.eviction.bounds", "qoslint.analysis.scheduling", "qoslint.source.comments"),
+    *("qoslint.eviction.bounds", "qoslint.analysis.scheduling", "qoslint.source.syntax.comments"),
 )
 """If one of these appears, `python -X importtime -m qoslint check` shows what imports it."""
 SCRIPT = f"""

@@ -13,10 +13,10 @@ from qoslint.discovery.inference.other_tools import CheckedInput, find_tool_file
 from qoslint.renderers.parsing import ParsedFile
 from qoslint.renderers.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.renderers.target import RenderTarget
-from qoslint.source.annotated_yaml import iter_block_lines
 from qoslint.source.document import load_yaml
-from qoslint.source.recorder import Recorder, RecordingTree
-from qoslint.source.worktree import WorkTree
+from qoslint.source.edit.annotated_yaml import iter_block_lines
+from qoslint.source.files.recorder import Recorder, RecordingTree
+from qoslint.source.files.worktree import WorkTree
 from tests.cli.builders import CHART, POD, VALUES
 from tests.scenarios.builders import make_limit_range
 

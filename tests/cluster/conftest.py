@@ -10,20 +10,20 @@ from pathlib import Path
 import pytest
 
 from qoslint.cluster.assembly.cluster import Cluster, assemble_clusters, report_missing_namespaces
-from qoslint.cluster.assembly.inventory import Inventory
-from qoslint.cluster.assembly.spec import ClusterSpec, build_kind_filter
+from qoslint.cluster.inventory import Inventory
 from qoslint.cluster.manifests.kinds import build_kind_registry, load_builtin_kinds
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.cluster.manifests.workloads import Workload, extract_workloads
-from qoslint.core.findings import Notice
+from qoslint.cluster.spec import ClusterSpec, build_kind_filter
+from qoslint.core.results.findings import Notice
 from qoslint.discovery.plan.scanner import Scanner
 from qoslint.discovery.result import Discovery
 from qoslint.renderers.options import ChartEnvironment, RenderOptions
 from qoslint.renderers.records import RendererMode
 from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.document import Document, Source, parse_documents
-from qoslint.source.encoding import read_text
-from qoslint.source.worktree import WorkTree
+from qoslint.source.files.encoding import read_text
+from qoslint.source.files.worktree import WorkTree
 from tests.conftest import Repository
 from tests.corpus import CORPUS
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 import qoslint
-from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
+from qoslint.cluster.scopes import is_namespaced, is_scope_object
 from qoslint.k8s.api.quantity import parse_quantity
 
 pytestmark = pytest.mark.slow

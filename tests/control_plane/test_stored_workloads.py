@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from qoslint.core.findings import Severity
+from qoslint.core.results.findings import Severity
 from tests.builders import build_object, build_workload
 from tests.scenarios.inputs.builders import dump, get_pod, make_application
 

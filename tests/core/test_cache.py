@@ -4,8 +4,8 @@ import os
 
 import pytest
 
-from qoslint.core import cache
-from qoslint.core.cache import NO_CACHE, Cache
+from qoslint.core.system import cache
+from qoslint.core.system.cache import NO_CACHE, Cache
 
 
 def test_value_persists_across_instances(tmp_path):

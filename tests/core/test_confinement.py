@@ -7,10 +7,10 @@ import sys
 
 import pytest
 
-from qoslint.core import landlock
-from qoslint.core.confinement import SWITCH_VARIABLE, Confinement, detect_confinement
 from qoslint.core.errors import ResourceError
-from qoslint.core.process import run_process
+from qoslint.core.system import landlock
+from qoslint.core.system.confinement import SWITCH_VARIABLE, Confinement, detect_confinement
+from qoslint.core.system.process import run_process
 
 pytestmark = pytest.mark.skipif(not landlock.query_abi(), reason="needs Landlock")
 

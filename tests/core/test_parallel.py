@@ -11,7 +11,7 @@ from unittest import mock
 import pytest
 
 from qoslint.core.errors import ResourceError
-from qoslint.core.parallel import count_workers, limit_jobs, map_in_processes, map_parallel
+from qoslint.core.system.parallel import count_workers, limit_jobs, map_in_processes, map_parallel
 
 
 @pytest.mark.parametrize("jobs", [1, 3])
@@ -78,7 +78,7 @@ class TestProcesses:
     def test_workers_do_not_outlive_a_killed_parent(self):
         script = """
 import os
-from qoslint.core.parallel import limit_jobs, map_in_processes
+from qoslint.core.system.parallel import limit_jobs, map_in_processes
 parent = os.getpid()
 with limit_jobs(3):
     map_in_processes(lambda item: os.kill(parent, 9) if item == 2 else bytes(1 << 20), range(48))

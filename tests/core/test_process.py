@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from qoslint.core import process
-from qoslint.core.process import (
+from qoslint.core.system import process
+from qoslint.core.system.process import (
     ExceededLimit,
     ProcessLimits,
     ProcessResult,

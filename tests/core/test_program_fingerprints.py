@@ -1,6 +1,6 @@
 """The identity of renderers in cache keys."""
 
-from qoslint.core.programs import fingerprint_programs
+from qoslint.core.system.programs import fingerprint_programs
 
 
 def test_copies_of_a_binary_share_a_fingerprint_but_scripts_do_not(tmp_path_factory):

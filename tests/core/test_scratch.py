@@ -10,12 +10,12 @@ from unittest import mock
 import pytest
 
 from qoslint.core.errors import ResourceError
-from qoslint.core.process import ExceededLimit, ProcessLimits, run_process
-from qoslint.core.scratch import ScratchDirectory, remove_abandoned_directories
+from qoslint.core.system.process import ExceededLimit, ProcessLimits, run_process
+from qoslint.core.system.scratch import ScratchDirectory, remove_abandoned_directories
 
 RUN = """
 import os, sys
-from qoslint.core.process import start_process
+from qoslint.core.system.process import start_process
 script = 'exec > "$0"; sleep 600 & echo started; wait'
 with start_process(["/bin/sh", "-c", script, sys.argv[1]], cwd="/", environment=os.environ) as run:
     print(flush=True)
@@ -91,7 +91,7 @@ def test_lack_of_resources_for_a_child_is_fatal(tmp_path, number):
 def test_output_truncated_by_an_inherited_limit_is_fatal():
     code = """
 import resource
-from qoslint.core.process import run_process
+from qoslint.core.system.process import run_process
 resource.setrlimit(resource.RLIMIT_FSIZE, (500, 500))
 run_process(["/bin/sh", "-c", "trap '' XFSZ; printf %600s; exit 0"], cwd="/", environment={})
 """

@@ -3,8 +3,8 @@
 import pytest
 
 from qoslint.cluster.admission.pod_names import PodOwner
-from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.core.measurements import MeasuredUsage, UsageResource
+from qoslint.core.results.findings import FieldRef, ObjectId
 from tests.cluster.conftest import limit_range, repository
 
 GROUPS = {"Pod": "", "ReplicationController": "", "Job": "batch", "CronJob": "batch"}

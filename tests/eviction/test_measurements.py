@@ -3,8 +3,8 @@
 import pytest
 
 from qoslint.cluster.nodes.profile import parse_node_profile
-from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.core.measurements import MeasuredRange, UsageResource
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.usage.measurements import find_usage_above_capacity, match_measurements
 

@@ -4,9 +4,9 @@ import pytest
 
 from qoslint.cluster.admission.cluster_evaluation import evaluate_cluster
 from qoslint.cluster.admission.definitions import filter_uniquely_defined
-from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.nodes.profile import parse_node_profile
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.cluster.spec import ClusterSpec
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.eviction.population import (
     PopulationKind,
     build_population,

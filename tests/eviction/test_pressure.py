@@ -6,7 +6,7 @@ import pytest
 
 from qoslint.cluster.nodes.kubelet import build_kubelet
 from qoslint.cluster.nodes.profile import parse_node_profile
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.eviction.usage import PressureRange, compute_pressure
 from qoslint.k8s.api.features import KubernetesVersion, resolve_features
 from qoslint.k8s.kubelet.thresholds import FilesystemLayout, Signal

@@ -5,7 +5,7 @@ from click.testing import CliRunner
 
 from qoslint.cli.main import cli
 from qoslint.source.document import load_yaml
-from qoslint.source.stream import split_documents
+from qoslint.source.syntax.stream import split_documents
 
 pytestmark = pytest.mark.slow
 

@@ -3,8 +3,8 @@
 import pytest
 
 from qoslint.core.span import Position, Span
-from qoslint.gate import files as changed_files
-from qoslint.gate.files import ChangedFiles
+from qoslint.gate.comparing import files as changed_files
+from qoslint.gate.comparing.files import ChangedFiles
 
 
 def line_span(number):

@@ -3,7 +3,7 @@
 import pytest
 
 from qoslint.diff.messages import describe_key_move
-from qoslint.gate.written_values import compare_texts
+from qoslint.gate.comparing.written_values import compare_texts
 
 OLD = "web: {resources: {limits: {memory: 2Gi}}}"
 

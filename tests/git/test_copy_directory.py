@@ -12,7 +12,7 @@ from qoslint.git.copy_directory import CopyDirectory, create_copy_directory
 from qoslint.git.listing import list_revision
 from qoslint.git.process import find_git
 from qoslint.git.revisions import Commit
-from qoslint.source.worktree import ManifestFile, SkippedFile, WorkTree
+from qoslint.source.files.worktree import ManifestFile, SkippedFile, WorkTree
 
 
 def test_invalid_names_are_skipped_and_full_disk_is_reported(tmp_path, monkeypatch):

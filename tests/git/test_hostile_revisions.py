@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from qoslint.core import process
+from qoslint.core.system import process
 from qoslint.git import revision_copies
 from qoslint.git.copy_directory import choose_temp_root
 from qoslint.git.process import find_git

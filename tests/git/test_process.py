@@ -1,6 +1,6 @@
 """The environment in which Git runs."""
 
-from qoslint.core.process import run_process
+from qoslint.core.system.process import run_process
 from qoslint.git.process import Git, run_git
 
 

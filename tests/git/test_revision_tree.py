@@ -5,8 +5,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from qoslint.gate.checkouts import RevisionArguments
-from qoslint.gate.revisions import check_out_revisions
+from qoslint.gate.revisions.checkouts import RevisionArguments
+from qoslint.gate.revisions.pairs import check_out_revisions
 from qoslint.project.plugin_loader import load_builtin_plugins
 
 NAMES = ("same.yaml", "a/b/edited.yaml", "a/c/deleted.yaml")

@@ -3,11 +3,11 @@
 from functools import partial
 from textwrap import indent
 
-from qoslint.core.findings import Notice
+from qoslint.core.results.findings import Notice
 from qoslint.gitops.argocd.resolver import resolve_argocd_targets
 from qoslint.gitops.deployer_rows import DeployerRows
 from qoslint.gitops.handles import ObjectHandle, list_objects, outline_object
-from qoslint.source.recorder import Recorder
+from qoslint.source.files.recorder import Recorder
 
 ORIGIN = "https://github.com/acme/deploy"
 APPS = {f"apps/{name}/deployment.yaml": "" for name in ("api", "web")}

@@ -10,7 +10,7 @@ from textwrap import dedent
 
 import pytest
 
-from qoslint.core.findings import Notice
+from qoslint.core.results.findings import Notice
 from qoslint.gitops.argocd.options import has_argocd_option, is_searched_for_options
 from qoslint.gitops.argocd.plugins import find_plugin_commands
 from qoslint.gitops.flux import resolver as flux_resolver

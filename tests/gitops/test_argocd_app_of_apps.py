@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from qoslint.core.findings import Location
+from qoslint.core.results.findings import Location
 from qoslint.core.span import Position, Span
 from qoslint.gitops.doubts import SUSPENDED
 from qoslint.gitops.repository import LocalRepository

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from qoslint.core.findings import Notice
+from qoslint.core.results.findings import Notice
 from qoslint.gitops.argocd.sources import (
     iter_manifest_files,
     parse_image_override,

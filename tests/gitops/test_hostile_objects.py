@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from qoslint.core.findings import Notice
+from qoslint.core.results.findings import Notice
 from qoslint.gitops.go_templates import GoTemplateEngine
 from qoslint.gitops.repository import ScanBudget
 from qoslint.renderers.target import RenderTarget, UnresolvedTarget

@@ -5,8 +5,8 @@ import json
 import pytest
 from jsonschema import Draft202012Validator
 
-from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.package_data import find_data_dir
+from qoslint.core.results.gaps import Gap, GapCause
 from qoslint.source.document import load_yaml
 from tests.gitops.builders import APPS, make_application_set
 

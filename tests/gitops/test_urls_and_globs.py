@@ -18,8 +18,8 @@ from qoslint.gitops.repository import (
     resolve_source_roots,
 )
 from qoslint.remote.references import normalize_repo_url
-from qoslint.source.git_metadata import parse_remote_urls
-from qoslint.source.paths import join_under_root, secure_join
+from qoslint.source.files.git_metadata import parse_remote_urls
+from qoslint.source.files.paths import join_under_root, secure_join
 
 
 @pytest.mark.parametrize(

@@ -10,7 +10,7 @@ import textwrap
 
 import pytest
 
-from qoslint.source import loader
+from qoslint.source.syntax import loader
 from tests.places.layouts import CHART_URL, GIT_URL, PLACES, build_chart, nest
 from tests.remote.download.servers import pack
 

@@ -10,12 +10,12 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from qoslint.core.cache import Cache
+from qoslint.core.system.cache import Cache
 from qoslint.discovery.plan import builds
 from qoslint.gitops.deployer_rows import DeployerRows
-from qoslint.source.paths import PathSet
-from qoslint.source.recorder import PlanStore, Recorder
-from qoslint.source.worktree import SkipReason
+from qoslint.source.files.paths import PathSet
+from qoslint.source.files.recorder import PlanStore, Recorder
+from qoslint.source.files.worktree import SkipReason
 from tests.project import builders
 from tests.project.builders import (
     INSTANCE_CHART,

@@ -14,8 +14,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from qoslint.core.confinement import SWITCH_VARIABLE, detect_confinement
-from qoslint.core.process import DEFAULT_LIMITS
+from qoslint.core.system.confinement import SWITCH_VARIABLE, detect_confinement
+from qoslint.core.system.process import DEFAULT_LIMITS
 from qoslint.remote.references import build_chart_source, parse_kustomize_url
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.renderers import HelmRequest

@@ -5,7 +5,7 @@ import textwrap
 
 import pytest
 
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 from qoslint.source.document import load_yaml
 from tests.renderers.builders import (
     CHART,

@@ -8,7 +8,7 @@ from qoslint.core.errors import UsageError
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm import charts
 from qoslint.rendering.checkout import Checkout
-from qoslint.source.worktree import WorkTree
+from qoslint.source.files.worktree import WorkTree
 
 
 def test_vanished_directory_is_render_error(tmp_path):

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.discovery.plan.scanner import Scanner
 from qoslint.renderers.options import DEFAULT_RENDER_OPTIONS
 from qoslint.renderers.parsing import KindFilter
 from qoslint.rendering.shared_renders import SharedRenders
+from qoslint.source.files.worktree import WorkTree
 from qoslint.source.locations import locate_refs
-from qoslint.source.worktree import WorkTree
 
 SOURCE = """\
 apiVersion: source.toolkit.fluxcd.io/v1

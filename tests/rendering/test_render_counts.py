@@ -4,7 +4,7 @@ from unittest import mock
 
 import pytest
 
-from qoslint.core.cache import Cache
+from qoslint.core.system.cache import Cache
 from qoslint.gitops import go_templates
 from qoslint.gitops.go_templates import Dialect, GoTemplateEngine
 from qoslint.renderers.errors import TemplateError

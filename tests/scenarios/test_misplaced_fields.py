@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 from qoslint.engine.fixes import apply_fixes
 from qoslint.source.document import load_yaml
 

@@ -2,8 +2,8 @@
 
 import subprocess
 
-from qoslint.source.attributes import find_filter, uses_git_crypt
-from qoslint.source.worktree import WorkTree
+from qoslint.source.files.attributes import find_filter, uses_git_crypt
+from qoslint.source.files.worktree import WorkTree
 
 ATTRIBUTES = """
     [attr]crypt filter=git-crypt diff=git-crypt

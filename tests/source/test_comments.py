@@ -2,8 +2,8 @@
 
 import pytest
 
-from qoslint.source.comments import find_template_comments, find_yaml_comments
-from qoslint.source.loader import YamlError
+from qoslint.source.syntax.comments import find_template_comments, find_yaml_comments
+from qoslint.source.syntax.loader import YamlError
 
 
 def find_scopes(text, find_comments=find_yaml_comments):

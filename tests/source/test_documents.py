@@ -4,8 +4,8 @@ import sys
 
 import pytest
 
-from qoslint.core.parallel import limit_jobs
 from qoslint.core.span import Position, Span
+from qoslint.core.system.parallel import limit_jobs
 from qoslint.source import document
 from qoslint.source.document import (
     MAX_DOCUMENT_MARKERS,
@@ -16,8 +16,8 @@ from qoslint.source.document import (
     load_yaml,
     parse_documents,
 )
-from qoslint.source.loader import ALIAS_NODES_PER_DOCUMENT, ALIAS_NODES_PER_RUN, AliasBudget
-from qoslint.source.worktree import SkipReason
+from qoslint.source.files.worktree import SkipReason
+from qoslint.source.syntax.loader import ALIAS_NODES_PER_DOCUMENT, ALIAS_NODES_PER_RUN, AliasBudget
 
 
 def parse(text):

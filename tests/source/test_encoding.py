@@ -2,8 +2,8 @@
 
 import pytest
 
-from qoslint.source.encoding import NotTextError, decode_text, is_sops_encrypted
-from qoslint.source.worktree import SkipReason
+from qoslint.source.files.encoding import NotTextError, decode_text, is_sops_encrypted
+from qoslint.source.files.worktree import SkipReason
 
 
 @pytest.mark.parametrize(

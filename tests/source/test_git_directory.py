@@ -3,7 +3,7 @@
 import pytest
 
 from qoslint.config.paths import ConfigPathError, resolve_file
-from qoslint.source.worktree import UnreadableFileError, WorkTree
+from qoslint.source.files.worktree import UnreadableFileError, WorkTree
 from tests.remote.download.builders import application, chart_files
 
 

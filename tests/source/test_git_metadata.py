@@ -1,7 +1,7 @@
 """Remotes and branches of linked worktrees."""
 
 from qoslint.git.branches import list_checked_revisions
-from qoslint.source.git_metadata import read_git_file
+from qoslint.source.files.git_metadata import read_git_file
 
 
 def test_linked_worktree_shares_remotes_but_has_its_own_branch(repository):

@@ -3,7 +3,7 @@
 import pytest
 
 from qoslint.core.span import Position
-from qoslint.source.loader import YamlError, create_python_parser, load_document, load_events
+from qoslint.source.syntax.loader import YamlError, create_python_parser, load_document, load_events
 
 
 def load_value(text):
@@ -192,6 +192,6 @@ def test_python_parser_matches_c_parser(monkeypatch):
     """For platforms without the C library."""
     text = "a: &x [1, 'b', \"c\"]\nd: {e: *x}\nf: |\n  g\n<<: {h: !!str 1}\n"
     fast = load_events(text)
-    monkeypatch.setattr("qoslint.source.loader.CParser", None)
+    monkeypatch.setattr("qoslint.source.syntax.loader.CParser", None)
     assert load_events(text) == fast
     assert create_python_parser(text)() is not None

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from qoslint.core.findings import FieldPart
+from qoslint.core.results.findings import FieldPart
 from qoslint.core.span import LineIndex, Position
 from qoslint.source.document import load_yaml
 from qoslint.source.locations import locate_field, locate_fields

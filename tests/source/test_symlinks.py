@@ -2,8 +2,8 @@
 
 import pytest
 
-from qoslint.source import worktree
-from qoslint.source.worktree import SkippedFile, SkipReason, UnreadableFileError, WorkTree
+from qoslint.source.files import worktree
+from qoslint.source.files.worktree import SkippedFile, SkipReason, UnreadableFileError, WorkTree
 
 
 @pytest.fixture

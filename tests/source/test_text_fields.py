@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.source.text_fields import UNKNOWN, find_kinds
+from qoslint.source.syntax.text_fields import UNKNOWN, find_kinds
 
 
 @pytest.mark.parametrize(

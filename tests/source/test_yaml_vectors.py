@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 import pytest
 
-from qoslint.source import loader
-from qoslint.source.loader import YamlError, load_events
+from qoslint.source.syntax import loader
+from qoslint.source.syntax.loader import YamlError, load_events
 
 
 class NumberLiteral(NamedTuple):

@@ -8,7 +8,7 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.assembly.expectations import (
+from qoslint.cluster.expectations import (
     Expectation,
     ExpectedCondition,
     ExpectOutlives,
@@ -17,7 +17,14 @@ from qoslint.cluster.assembly.expectations import (
     ExpectQos,
     InvalidExpectation,
 )
-from qoslint.core.findings import OBJECT, FieldPart, FieldRef, Problem, RelatedField, Severity
+from qoslint.core.results.findings import (
+    OBJECT,
+    FieldPart,
+    FieldRef,
+    Problem,
+    RelatedField,
+    Severity,
+)
 from qoslint.eviction.exposure import MemoryBounds, list_exposing_bounds
 from qoslint.k8s.api.pod import MEMORY, FieldPath
 

@@ -51,9 +51,9 @@ from qoslint.cluster.admission.vertical_scaling import (
     list_exposing_requests,
 )
 from qoslint.cluster.admission.wording import describe_container
-from qoslint.cluster.assembly.expectations import ExpectProtected
+from qoslint.cluster.expectations import ExpectProtected
 from qoslint.cluster.nodes.kubelet import Kubelet
-from qoslint.core.findings import OBJECT, RelatedField
+from qoslint.core.results.findings import OBJECT, RelatedField
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.eviction.exposure import MemoryBounds, list_exposing_bounds
 from qoslint.eviction.groups import EvictionGroup, compute_eviction_group

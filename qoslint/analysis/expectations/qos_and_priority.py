@@ -20,9 +20,9 @@ from qoslint.cluster.admission.effective_pod import (
 )
 from qoslint.cluster.admission.pod_evaluation import find_default_sources
 from qoslint.cluster.admission.wording import describe_container, describe_obstacles
-from qoslint.cluster.assembly.expectations import ExpectPriority
+from qoslint.cluster.expectations import ExpectPriority
 from qoslint.cluster.manifests.workloads import UNKNOWN_KIND
-from qoslint.core.findings import OBJECT, FieldPart, RelatedField
+from qoslint.core.results.findings import OBJECT, FieldPart, RelatedField
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import CPU, MEMORY, FieldPath
 from qoslint.k8s.api.qos import QOSClass, ResourceBlock, find_guaranteed_obstacles, iter_qos_blocks

@@ -7,14 +7,14 @@ from dataclasses import dataclass
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.assembly.expectations import ConfiguredExpectations
-from qoslint.cluster.assembly.names import format_choices
+from qoslint.cluster.expectations import ConfiguredExpectations
 from qoslint.cluster.manifests.selectors import PodSelector
+from qoslint.cluster.names import format_choices
 from qoslint.config.file import ConfigFile
 from qoslint.core.errors import find_closest_match
-from qoslint.core.findings import FieldRef, ObjectId
-from qoslint.core.gaps import Gap, GapCause
 from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import FieldRef, ObjectId
+from qoslint.core.results.gaps import Gap, GapCause
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.discovery.inference.variants import split_variant
 

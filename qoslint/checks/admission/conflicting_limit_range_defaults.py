@@ -22,7 +22,7 @@ from qoslint.cluster.admission.steps import (
     locate_cause,
 )
 from qoslint.cluster.admission.wording import describe_defaults
-from qoslint.core.findings import ObjectId, Problem, RelatedField, Severity
+from qoslint.core.results.findings import ObjectId, Problem, RelatedField, Severity
 from qoslint.core.text import join_truncated, join_with_and
 
 

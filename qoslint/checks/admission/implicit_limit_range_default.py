@@ -9,7 +9,7 @@ from qoslint.analysis.limit_ranges import try_limit_ranges
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import describe_defaults
-from qoslint.core.findings import FieldPart, FieldRef, Problem
+from qoslint.core.results.findings import FieldPart, FieldRef, Problem
 
 
 def check_context(cluster: EvaluatedCluster) -> Iterator[Problem]:

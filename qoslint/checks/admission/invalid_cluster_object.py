@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.cluster.manifests.api_types import suggest_served_type
-from qoslint.core.findings import BuiltinProblem
+from qoslint.core.results.findings import BuiltinProblem
 from qoslint.plugin import OBJECT, Problem, RejectionReason
 
 _TYPE_FIELDS = (("apiVersion",), ("kind",))

@@ -9,7 +9,7 @@ from itertools import groupby
 from qoslint.analysis.rejections import report_rejection
 from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.admission.wording import locate_defaults
-from qoslint.core.findings import BuiltinProblem
+from qoslint.core.results.findings import BuiltinProblem
 from qoslint.k8s.api.admission_outcome import AdmissionStage
 from qoslint.k8s.api.pod_resources import aggregate_container_limits
 from qoslint.k8s.api.quantity import ZERO

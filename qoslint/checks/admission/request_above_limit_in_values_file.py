@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
-from qoslint.core.findings import Problem
+from qoslint.core.results.findings import Problem
 
 
 def check_declared(declared: DeclaredObject) -> Iterator[Problem]:

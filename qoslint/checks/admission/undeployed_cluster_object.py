@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.results.findings import OBJECT, Problem
 
 
 def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:

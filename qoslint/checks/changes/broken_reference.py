@@ -4,10 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import OBJECT, BuiltinProblem, FieldRef, ObjectId, Problem, Severity
+from qoslint.core.results.findings import (
+    OBJECT,
+    BuiltinProblem,
+    FieldRef,
+    ObjectId,
+    Problem,
+    Severity,
+)
 from qoslint.diff.references import PATH, VARIABLE, BrokenReference, UndefinedVariable
 from qoslint.discovery.result import PatchUse
-from qoslint.source.remote import strip_mounts
+from qoslint.source.files.remote import strip_mounts
 
 _MOVED_OBJECT = (
     "If it is in another repository, add that repository's URL to `context` in .qoslint.yaml."

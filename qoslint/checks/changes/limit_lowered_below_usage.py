@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import Problem
 from qoslint.core.measurements import UsageResource
+from qoslint.core.results.findings import Problem
 from qoslint.diff.records import WorkloadChange
 from qoslint.usage.sizing import MeasuredRequest, get_amount, index_resources
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import OBJECT, Problem, Severity
+from qoslint.core.results.findings import OBJECT, Problem, Severity
 from qoslint.diff.messages import describe_effect
 from qoslint.diff.records import WorkloadChange, WorkloadChangeType
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from qoslint.cluster.manifests.suppressions import NewSuppression, Suppression
-from qoslint.core.findings import HERE, FieldRef, Finding, Problem, Severity
+from qoslint.core.results.findings import HERE, FieldRef, Finding, Problem, Severity
 from qoslint.core.text import format_count, join_truncated, join_with_and, truncate
 
 _MAX_TEXT_LENGTH = 200

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import explain_status
-from qoslint.cluster.assembly.names import get_shown_name
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.workloads import PARTIAL_APPLY, Workload
-from qoslint.core.findings import OBJECT, BuiltinProblem, FieldPart, Problem, Severity
-from qoslint.core.gaps import GapCause
+from qoslint.cluster.names import get_shown_name
+from qoslint.core.results.findings import OBJECT, BuiltinProblem, FieldPart, Problem, Severity
+from qoslint.core.results.gaps import GapCause
 from qoslint.core.text import join_truncated
 from qoslint.diff.coverage import CoverageLoss
 

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 from qoslint.analysis.expectations.qos_and_priority import find_qos_mismatch
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.assembly.expectations import ExpectQos
-from qoslint.core.findings import OBJECT, BuiltinProblem, Problem, Severity
+from qoslint.cluster.expectations import ExpectQos
+from qoslint.core.results.findings import OBJECT, BuiltinProblem, Problem, Severity
 from qoslint.diff.messages import describe_change_causes
 from qoslint.diff.records import WorkloadChange, WorkloadChangeType
 

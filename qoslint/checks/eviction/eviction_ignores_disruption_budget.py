@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.availability import find_blocking_budgets
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.core.findings import Problem
+from qoslint.core.results.findings import Problem
 from qoslint.core.text import format_count, join_truncated
 
 

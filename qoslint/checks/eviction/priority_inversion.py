@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.limits import find_loosest_bounds
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.results.findings import OBJECT, Problem
 from qoslint.core.text import format_count, join_truncated
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.kubelet.thresholds import Signal

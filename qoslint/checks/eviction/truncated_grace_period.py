@@ -11,8 +11,8 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.config.rule_pages import RuleOptions
-from qoslint.core.findings import OBJECT, BuiltinProblem, Problem, Severity
 from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import OBJECT, BuiltinProblem, Problem, Severity
 from qoslint.core.text import join_truncated
 
 _FIELD = "terminationGracePeriodSeconds"

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.priorities import infer_importance
 from qoslint.analysis.volumes import find_scratch_disks
-from qoslint.core.findings import BuiltinProblem
+from qoslint.core.results.findings import BuiltinProblem
 from qoslint.plugin import EPHEMERAL_STORAGE, OBJECT, Problem, RuleOptions, Severity
 from qoslint.plugin.workloads import AdmittedWorkload
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
 from qoslint.core.errors import format_suggestion_sentence
-from qoslint.core.findings import OBJECT, FieldPart, Problem
+from qoslint.core.results.findings import OBJECT, FieldPart, Problem
 
 
 def check_declared(declared: DeclaredObject) -> Iterator[Problem]:

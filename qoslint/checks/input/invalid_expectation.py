@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.expectations.evaluation import get_expectation_ref
-from qoslint.cluster.assembly.expectations import InvalidExpectation
+from qoslint.cluster.expectations import InvalidExpectation
 from qoslint.plugin import OBJECT, Problem, WorkloadView
 
 

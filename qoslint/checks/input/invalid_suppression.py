@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.cluster.manifests.suppressions import EvaluatedSuppression, SuppressionForm
-from qoslint.core.findings import HERE, FieldRef, Problem
+from qoslint.core.results.findings import HERE, FieldRef, Problem
 
 _EXAMPLES = {
     SuppressionForm.COMMENT: "`# qoslint: ignore[QOS103] the reason`",

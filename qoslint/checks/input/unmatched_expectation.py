@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.expectations.unmatched import UnmatchedExpectation
 from qoslint.core.errors import find_closest_match
-from qoslint.core.findings import BuiltinProblem, Problem
+from qoslint.core.results.findings import BuiltinProblem, Problem
 from qoslint.core.span import format_field_path
 from qoslint.core.text import join_truncated
 

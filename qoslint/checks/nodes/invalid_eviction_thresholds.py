@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.cluster.nodes.configuration import NodeConfiguration, SoftThreshold
-from qoslint.core.findings import OBJECT, BuiltinProblem, Problem, Severity
+from qoslint.core.results.findings import OBJECT, BuiltinProblem, Problem, Severity
 
 _MAX_PLAUSIBLE_FRACTION = 0.5
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.cluster.nodes.configuration import NodeConfiguration
-from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.results.findings import OBJECT, Problem
 from qoslint.k8s.kubelet.thresholds import Signal
 
 _HIGH_THRESHOLD_FIELD = "imageGCHighThresholdPercent"

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.kubelet_drift import KubeletDrift, find_kubelet_drift
 from qoslint.cluster.nodes.configuration import NodeConfiguration
-from qoslint.core.findings import OBJECT, Problem, RelatedField
+from qoslint.core.results.findings import OBJECT, Problem, RelatedField
 from qoslint.core.text import format_remainder
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.cluster.nodes.configuration import NodeConfiguration
-from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.results.findings import OBJECT, Problem
 from qoslint.core.text import join_with_and
 
 _FIELD = "evictionMaxPodGracePeriod"

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from qoslint.analysis.limits import ResourceBounds, UnreachableLimit, find_unreachable_limits
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.pod_evaluation import find_default_sources
-from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.results.findings import OBJECT, Problem
 from qoslint.core.text import join_truncated
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.api.quantity import format_bytes

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from qoslint.analysis.priorities import find_batch_classes
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.cluster import locate_priority_values
-from qoslint.core.findings import Problem
+from qoslint.core.results.findings import Problem
 from qoslint.core.text import format_count, join_truncated
 from qoslint.k8s.api.priority import PREEMPT_LOWER_PRIORITY, PRIORITY_CLASS_KIND
 

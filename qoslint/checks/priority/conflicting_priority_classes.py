@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.cluster import list_declared_priority_classes
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.findings import Problem, RelatedField, Severity
+from qoslint.core.results.findings import Problem, RelatedField, Severity
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.priority import (
     PRIORITY_CLASS_KIND,

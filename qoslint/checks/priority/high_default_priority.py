@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.cluster import list_declared_priority_classes
 from qoslint.config.rule_pages import RuleOptions
-from qoslint.core.findings import Problem
+from qoslint.core.results.findings import Problem
 from qoslint.core.text import join_truncated
 from qoslint.k8s.api.priority import (
     PREEMPT_LOWER_PRIORITY,

@@ -9,7 +9,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import list_declared_priority_classes
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.findings import Problem, RelatedField
+from qoslint.core.results.findings import Problem, RelatedField
 from qoslint.core.text import join_truncated
 from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.declared_objects import DeclaredObject
-from qoslint.cluster.assembly.scopes import is_scope_object
+from qoslint.cluster.scopes import is_scope_object
 from qoslint.config.rule_pages import RuleOptions
-from qoslint.core.findings import OBJECT, FieldPart, Problem, Severity
+from qoslint.core.results.findings import OBJECT, FieldPart, Problem, Severity
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.priority import (

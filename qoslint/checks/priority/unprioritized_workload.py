@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.analysis.priorities import report_low_priority
-from qoslint.cluster.assembly.expectations import ExpectPriority
+from qoslint.cluster.expectations import ExpectPriority
 from qoslint.plugin import Problem, RuleOptions, WorkloadView
 
 

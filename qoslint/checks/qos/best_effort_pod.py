@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.qos_class import find_non_qos_resources
 from qoslint.cluster.admission.wording import describe_best_effort_risk
-from qoslint.core.findings import BuiltinProblem
+from qoslint.core.results.findings import BuiltinProblem
 from qoslint.plugin import OBJECT, ContainerView, FieldPart, Problem, QOSClass, Severity
 from qoslint.plugin.workloads import AdmittedWorkload
 

@@ -7,7 +7,7 @@ from itertools import groupby
 from operator import attrgetter
 
 from qoslint.cluster.admission.wording import describe_block, describe_container, describe_obstacles
-from qoslint.core.findings import RelatedField
+from qoslint.core.results.findings import RelatedField
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.qos import GuaranteedObstacle
 from qoslint.plugin import OBJECT, FieldPart, Problem

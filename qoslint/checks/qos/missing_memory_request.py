@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from qoslint.analysis.qos_class import find_significant_zeros
 from qoslint.cluster.admission.wording import capitalize_first
-from qoslint.core.findings import BuiltinProblem
+from qoslint.core.results.findings import BuiltinProblem
 from qoslint.plugin import (
     MEMORY,
     OBJECT,

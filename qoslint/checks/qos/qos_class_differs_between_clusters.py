@@ -8,8 +8,8 @@ from qoslint.analysis.counterparts import find_counterparts
 from qoslint.analysis.expectations.qos_and_priority import find_qos_blockers, format_qos_blockers
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.assembly.names import describe_place
-from qoslint.core.findings import OBJECT, Problem, RelatedField
+from qoslint.cluster.names import describe_place
+from qoslint.core.results.findings import OBJECT, Problem, RelatedField
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.qos import QOSClass
 

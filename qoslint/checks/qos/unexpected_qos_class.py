@@ -10,9 +10,9 @@ from qoslint.analysis.expectations.evaluation import (
     point_at_setting,
 )
 from qoslint.analysis.expectations.qos_and_priority import find_qos_mismatch
-from qoslint.cluster.assembly.expectations import ExpectQos
+from qoslint.cluster.expectations import ExpectQos
 from qoslint.core.errors import find_closest_match
-from qoslint.core.findings import BuiltinProblem
+from qoslint.core.results.findings import BuiltinProblem
 from qoslint.plugin import OBJECT, FieldRef, Problem, QOSClass, Severity, WorkloadView
 
 _CLASSES = {qos.lower(): qos for qos in QOSClass}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import BuiltinProblem, LossKind, LostValues
+from qoslint.core.results.findings import BuiltinProblem, LossKind, LostValues
 from qoslint.core.text import join_truncated
 from qoslint.discovery.result import PatchUse
 from qoslint.plugin import OBJECT, Problem, Severity

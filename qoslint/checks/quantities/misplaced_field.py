@@ -17,7 +17,8 @@ from qoslint.cluster.manifests.quantities import AuthoredQuantity, find_requests
 from qoslint.cluster.manifests.resource_blocks import is_custom_resource
 from qoslint.core.errors import find_closest_match
 from qoslint.core.fields import as_mapping, get_field
-from qoslint.core.findings import (
+from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import (
     OBJECT,
     BuiltinProblem,
     Edit,
@@ -29,12 +30,11 @@ from qoslint.core.findings import (
     RemoveField,
     SetField,
 )
-from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, split_lines, walk_fields
 from qoslint.core.text import join_truncated, join_with_and, join_with_or
 from qoslint.source.document import parse_if_text
+from qoslint.source.files.paths import is_under_templates
 from qoslint.source.locations import locate_field
-from qoslint.source.paths import is_under_templates
 
 
 def check_declared(declared: DeclaredObject) -> Iterator[Problem]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.core.findings import BuiltinProblem, Problem, Severity
+from qoslint.core.results.findings import BuiltinProblem, Problem, Severity
 from qoslint.discovery.result import PatchUse
 
 

@@ -8,7 +8,7 @@ from difflib import SequenceMatcher
 from qoslint.analysis.autoscaler_targets import AutoscalerTarget, iter_autoscaler_targets
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.findings import OBJECT, Problem
+from qoslint.core.results.findings import OBJECT, Problem
 
 
 def check_context(evaluated: EvaluatedCluster) -> Iterator[Problem]:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from qoslint.cluster.admission.assumptions import lacks_main_request
-from qoslint.core.findings import BuiltinProblem
+from qoslint.core.results.findings import BuiltinProblem
 from qoslint.plugin import Problem, RejectionReason, WorkloadView
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from qoslint.analysis.limits import Overcommit, compute_overcommits
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.config.rule_pages import RuleOptions
-from qoslint.core.findings import Problem
+from qoslint.core.results.findings import Problem
 from qoslint.core.text import format_count
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.api.quantity import Quantity

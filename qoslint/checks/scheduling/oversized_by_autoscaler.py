@@ -9,7 +9,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.steps import format_cause, locate_cause
 from qoslint.cluster.admission.wording import format_resource_name
-from qoslint.core.findings import OBJECT, Problem, RelatedField
+from qoslint.core.results.findings import OBJECT, Problem, RelatedField
 from qoslint.core.span import get_at_path
 from qoslint.k8s.api.pod import MEMORY
 

@@ -14,7 +14,7 @@ from qoslint.cluster.manifests.autoscalers import (
     VerticalAutoscaler,
     parse_vertical_autoscaler,
 )
-from qoslint.core.findings import OBJECT, Problem, RelatedField, Severity
+from qoslint.core.results.findings import OBJECT, Problem, RelatedField, Severity
 from qoslint.k8s.api.qos import QOSClass
 
 

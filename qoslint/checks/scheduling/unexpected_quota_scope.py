@@ -9,7 +9,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation, compute_qos_without_limit_ranges
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.findings import OBJECT, Problem, RelatedField
+from qoslint.core.results.findings import OBJECT, Problem, RelatedField
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.core.text import join_truncated
 from qoslint.k8s.admission.resource_quotas import quota_matches_pod

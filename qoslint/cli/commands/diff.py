@@ -11,8 +11,8 @@ from qoslint.cli.options import PROJECT_OPTIONS, config_from_option, load_option
 from qoslint.cli.output import Output
 from qoslint.cli.progress import show_progress
 from qoslint.config.overrides import Options
-from qoslint.core.findings import Notice
-from qoslint.gate.comparison import compare
+from qoslint.core.results.findings import Notice
+from qoslint.gate.comparing.comparison import compare
 from qoslint.reports.check.gaps import count_gaps
 from qoslint.reports.diff.text import render_diff, render_diff_markdown
 

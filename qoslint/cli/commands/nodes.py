@@ -16,7 +16,7 @@ from qoslint.cluster.nodes.presets import Presets
 from qoslint.config.nodes import read_kubectl_nodes
 from qoslint.config.overrides import Options
 from qoslint.core.errors import UsageError
-from qoslint.core.findings import Notice, select_notices
+from qoslint.core.results.findings import Notice, select_notices
 from qoslint.project.plugin_loader import load_plugins
 from qoslint.reports.nodes.document import build_presets_document
 from qoslint.reports.nodes.text import render_nodes

@@ -19,7 +19,7 @@ from qoslint.cli.options import (
 from qoslint.cli.output import Output, print_text, write_output
 from qoslint.reports.pods.document import PodsDocument
 from qoslint.reports.pods.text import render_pods, render_pods_csv
-from qoslint.source.annotated_yaml import format_flow_value
+from qoslint.source.edit.annotated_yaml import format_flow_value
 
 
 @click.command("pods", cls=GroupedCommand)

@@ -9,7 +9,7 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.main_container import find_main_container
 from qoslint.cluster.mutation.mutations import MutationEffect, MutatorOverride
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.results.findings import Notice, NoticeKind
 from qoslint.k8s.api.pod import CPU, MEMORY, Resources
 
 

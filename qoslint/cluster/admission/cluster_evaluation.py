@@ -10,12 +10,12 @@ from qoslint.cluster.admission.pipeline import admit_workloads
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation, evaluate_pod
 from qoslint.cluster.admission.pod_names import PodOwnerIndex, build_pod_owner
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.assembly.names import append_place
-from qoslint.cluster.assembly.scopes import NamespaceScope
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import SUPERSEDED
+from qoslint.cluster.names import append_place
 from qoslint.cluster.nodes.kubelet import Kubelet, build_kubelet
 from qoslint.cluster.nodes.profile import NodeProfile, ProfileError
+from qoslint.cluster.scopes import NamespaceScope
 from qoslint.core.errors import UsageError, find_closest_match
 from qoslint.core.grouping import group_by
 from qoslint.core.run_cache import cache_for_run

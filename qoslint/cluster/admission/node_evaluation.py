@@ -12,8 +12,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, build_cluster_kubelet
-from qoslint.cluster.assembly.inventory import Inventory
-from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.inventory import Inventory
 from qoslint.cluster.manifests.placeholders import find_placeholders
 from qoslint.cluster.nodes.configuration import (
     RESERVATION_FIELDS,
@@ -29,8 +28,9 @@ from qoslint.cluster.nodes.kubelet_sources import (
     read_kubelet_sources,
 )
 from qoslint.cluster.nodes.profile import INSTANCE_TYPE_LABEL, KubeletField, NodeProfile
-from qoslint.core.doubts import ASSUMED_VERSION
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.cluster.spec import ClusterSpec
+from qoslint.core.results.doubts import ASSUMED_VERSION
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.core.schema import thaw_json
 from qoslint.k8s.api.features import SUPPORTED_VERSIONS, FeatureError, Features, resolve_features
 from qoslint.k8s.api.pod import NO_RESOURCES
@@ -40,7 +40,7 @@ from qoslint.k8s.kubelet.config import (
     KubeletConfigurationError,
     decode_kubelet_configuration,
 )
-from qoslint.source.paths import is_under_any
+from qoslint.source.files.paths import is_under_any
 
 # Startup steps that can be validated even if flags or tools supply the other fields.
 _SELF_CONTAINED_STEPS = ("evictionHard", "evictionThresholds", *RESERVATION_FIELDS)

@@ -6,12 +6,12 @@ from collections.abc import Iterator, Sequence
 
 from qoslint.cluster.admission.rejections import WorkloadRejection, classify_rejection
 from qoslint.cluster.assembly.cluster import list_priority_class_names
-from qoslint.cluster.assembly.scopes import NamespaceScope
 from qoslint.cluster.manifests.kinds import GapExtent, ModelGap
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS, iter_authored_containers
 from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.cluster.manifests.quantities import find_block_quantities, find_requests_above_limits
 from qoslint.cluster.manifests.workloads import PATCHED, UNKNOWN_KIND, Workload
+from qoslint.cluster.scopes import NamespaceScope
 from qoslint.core.fields import as_str
 from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.scope import AdmissionScope

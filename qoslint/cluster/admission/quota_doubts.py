@@ -10,8 +10,8 @@ from qoslint.cluster.admission.rejections import WorkloadRejection
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.workloads import Workload
-from qoslint.core.doubts import Doubt, DoubtKind
 from qoslint.core.fields import get_field
+from qoslint.core.results.doubts import Doubt, DoubtKind
 from qoslint.k8s.api.admission_outcome import AdmissionStage
 
 _NO_PODS = Doubt(

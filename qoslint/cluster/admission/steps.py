@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from qoslint.cluster.assembly.scopes import NamespaceScope, is_namespaced
-from qoslint.core.findings import FieldRef
+from qoslint.cluster.scopes import NamespaceScope, is_namespaced
+from qoslint.core.results.findings import FieldRef
 from qoslint.core.span import FieldPath, format_field_path
 from qoslint.k8s.api.admission_outcome import (
     AdmissionCause,

@@ -13,16 +13,16 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_evaluation import PodEvaluation
-from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
+from qoslint.cluster.inventory import Inventory, InventoryItem
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.report import ClusterSummary, ContainerScore, Coverage, PodSummary
+from qoslint.core.results.report import ClusterSummary, ContainerScore, Coverage, PodSummary
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.variants import is_production
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import TargetStatus
 from qoslint.k8s.api.pod import ContainerType
 from qoslint.source.document import Route
-from qoslint.source.paths import PathSet
+from qoslint.source.files.paths import PathSet
 
 REJECTED = "rejected"
 UNKNOWN = "unknown"

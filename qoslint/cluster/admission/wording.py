@@ -8,7 +8,7 @@ from itertools import groupby
 from qoslint.cluster.admission.steps import AdmissionStep
 from qoslint.cluster.manifests.objects import CONTAINER_LISTS
 from qoslint.cluster.manifests.workloads import Workload
-from qoslint.core.findings import RelatedField
+from qoslint.core.results.findings import RelatedField
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.pod import (

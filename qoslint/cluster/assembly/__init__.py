@@ -1,1 +1,1 @@
-"""Grouping of objects into clusters and namespace scopes."""
+"""Building a cluster from its members: the scopes, owners and policies of each workload."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from qoslint.cluster.assembly.inventory import InventoryItem, InventoryKey
+from qoslint.cluster.inventory import InventoryItem, InventoryKey
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.owners import iter_controllers
 from qoslint.cluster.manifests.workloads import FINISHED, Workload

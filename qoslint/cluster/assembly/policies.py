@@ -6,18 +6,18 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import NamedTuple, TypeAlias
 
-from qoslint.cluster.assembly.members import ClusterMembers
-from qoslint.cluster.assembly.scopes import ScopeLoader, is_scope_object
-from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.membership.members import ClusterMembers
 from qoslint.cluster.mutation.generation import Generator, find_generators
 from qoslint.cluster.mutation.kyverno import FILTERED_NAMESPACES
 from qoslint.cluster.mutation.mutations import PolicyContext
 from qoslint.cluster.mutation.policies import POLICY_KINDS, find_mutating_policies, limit_policies
 from qoslint.cluster.mutation.webhooks import Webhooks
-from qoslint.core.findings import Remark
-from qoslint.core.gaps import Gap, GapCause
+from qoslint.cluster.scopes import ScopeLoader, is_scope_object
+from qoslint.cluster.spec import ClusterSpec
 from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import Remark
+from qoslint.core.results.gaps import Gap, GapCause
 from qoslint.core.text import join_truncated
 from qoslint.gitops.objects import apply_merge_patch
 from qoslint.k8s.api.features import Features, resolve_features

@@ -11,13 +11,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from qoslint.cluster.assembly.members import ClusterMembers
-from qoslint.cluster.assembly.scopes import is_namespaced, is_scope_object
-from qoslint.cluster.assembly.standalone import lacks_namespace
 from qoslint.cluster.manifests.objects import KubeObject, TargetKey
+from qoslint.cluster.membership.members import ClusterMembers
+from qoslint.cluster.membership.standalone import lacks_namespace
+from qoslint.cluster.scopes import is_namespaced, is_scope_object
 from qoslint.core.grouping import group_by
-from qoslint.source.paths import iter_parents
-from qoslint.source.worktree import STDIN
+from qoslint.source.files.paths import iter_parents
+from qoslint.source.files.worktree import STDIN
 
 
 @dataclass(frozen=True, slots=True)

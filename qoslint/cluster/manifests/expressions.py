@@ -37,7 +37,7 @@ from qoslint.k8s.api.quantity import (
 )
 from qoslint.renderers.parsing import name_values_kind
 from qoslint.source.document import load_yaml_cached
-from qoslint.source.loader import YamlError
+from qoslint.source.syntax.loader import YamlError
 
 _MAX_STEPS = 200_000
 _MAX_TEXT_LENGTH = 1000

@@ -10,7 +10,7 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from qoslint.core.errors import find_closest_match
-from qoslint.core.findings import Finding
+from qoslint.core.results.findings import Finding
 
 COMMENT_MARKER = "qoslint:"
 """The prefix of a qoslint directive in a comment."""

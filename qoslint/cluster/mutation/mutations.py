@@ -15,7 +15,7 @@ from typing import NamedTuple
 from qoslint.cluster.manifests.objects import CONTAINER_LISTS, KubeObject
 from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.cluster.mutation.matching import POD_SPEC, TEMPLATE_SPEC, Matcher
-from qoslint.core.findings import FieldRef
+from qoslint.core.results.findings import FieldRef
 from qoslint.core.span import FieldPath
 from qoslint.k8s.admission.assignments import (
     POD_ATTRIBUTES,

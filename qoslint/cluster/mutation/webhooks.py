@@ -39,7 +39,7 @@ from qoslint.cluster.mutation.matching import AdmissionRequest, Match, iter_requ
 from qoslint.cluster.mutation.mutations import MutatingPolicy, MutationEffect, MutatorOverride
 from qoslint.cluster.mutation.webhook_configurations import find_injector_name
 from qoslint.core.fields import Fields, as_mapping, as_str, get_field
-from qoslint.core.findings import FieldRef
+from qoslint.core.results.findings import FieldRef
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.admission.assignments import ResourceAssignment, is_order_dependent
 from qoslint.k8s.admission.injection import ContainerInjection, Injection

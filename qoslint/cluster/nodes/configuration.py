@@ -11,8 +11,8 @@ from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.nodes.kubelet_flags import KUBELET_FLAGS
 from qoslint.cluster.nodes.kubelet_sources import DefaultsProvider
 from qoslint.cluster.nodes.profile import KubeletField
-from qoslint.core.doubts import Doubts
-from qoslint.core.findings import FieldRef, SetField
+from qoslint.core.results.doubts import Doubts
+from qoslint.core.results.findings import FieldRef, SetField
 from qoslint.k8s.api.features import Features
 from qoslint.k8s.kubelet.allocatable import NodeResources
 from qoslint.k8s.kubelet.config import KubeletConfiguration

@@ -10,7 +10,7 @@ from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.nodes.profile import KubeletField
-from qoslint.core.findings import FieldRef
+from qoslint.core.results.findings import FieldRef
 
 FlagParser: TypeAlias = Callable[[str], object]
 """A parser from flag text to a JSON value. Raises ValueError for invalid text."""

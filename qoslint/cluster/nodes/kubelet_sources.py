@@ -23,7 +23,7 @@ from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.cluster.nodes.kubelet_flags import parse_kubelet_flags, split_flag
 from qoslint.cluster.nodes.profile import INSTANCE_TYPE_LABEL, KubeletField, build_kubelet_fields
 from qoslint.core.fields import as_list, as_mapping, as_str
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.source.document import Document
 from qoslint.source.kubelet_files import K3S_FLAG_KEYS, TALOS_CONFIG, TALOS_FLAGS, TALOS_KUBELET

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from qoslint.cluster.manifests.selectors import PodSelector, build_pod_selector
 from qoslint.core.errors import format_suggestion
-from qoslint.core.findings import FieldRef
+from qoslint.core.results.findings import FieldRef
 from qoslint.core.schema import Json, freeze_json
 from qoslint.core.span import FieldPath
 from qoslint.k8s.api.features import KubernetesVersion

@@ -1,4 +1,4 @@
-"""What is known about the use of each target: its row in the table of `core.verdicts`."""
+"""What is known about the use of each target: its row in the table of `core.results.verdicts`."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property
 
-from qoslint.core.verdicts import DeploymentStatus
+from qoslint.core.results.verdicts import DeploymentStatus
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
+from qoslint.source.files.paths import find_enclosing
 from qoslint.source.path_roles import UNUSED_ROLES
-from qoslint.source.paths import find_enclosing
 
 
 @dataclass(frozen=True)

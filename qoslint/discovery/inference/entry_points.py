@@ -28,8 +28,8 @@ from qoslint.discovery.inference.variants import VariantIndex
 from qoslint.renderers.records import Overlay
 from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
+from qoslint.source.files.paths import find_enclosing, is_under_any, iter_parents
 from qoslint.source.path_roles import SAMPLE_ROLES, PathRole
-from qoslint.source.paths import find_enclosing, is_under_any, iter_parents
 
 _UNUSED_REASON = "it deploys only its own directory, and no cluster refers to it"
 

@@ -17,10 +17,10 @@ from typing import NamedTuple
 from qoslint.discovery.inference.variants import VARIANT_PARENTS, is_stage
 from qoslint.gitops.objects import find_deploying_kinds
 from qoslint.renderers.options import RenderOptions
+from qoslint.source.files.paths import find_enclosing, is_under_any, iter_parents
+from qoslint.source.files.recorder import RecordingTree
 from qoslint.source.path_roles import PathRole, find_ambiguous_role
-from qoslint.source.paths import find_enclosing, is_under_any, iter_parents
-from qoslint.source.recorder import RecordingTree
-from qoslint.source.text_fields import find_kinds
+from qoslint.source.syntax.text_fields import find_kinds
 
 _WORKLOAD_KINDS = frozenset(
     {

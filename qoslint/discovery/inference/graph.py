@@ -41,8 +41,8 @@ from qoslint.renderers.options import RenderOptions
 from qoslint.renderers.records import ArgoCluster, Overlay
 from qoslint.renderers.target import DirectorySpec, RenderTarget
 from qoslint.source.document import Route
+from qoslint.source.files.paths import PathSet, find_enclosing, iter_parents
 from qoslint.source.path_roles import UNUSED_ROLES
-from qoslint.source.paths import PathSet, find_enclosing, iter_parents
 
 _ARGO_KINDS = frozenset({"Application", "ApplicationSet"})
 _NO_HOME_REASON = "it is outside the directories that the Flux clusters sync"

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from enum import StrEnum
 from typing import NamedTuple
 
-from qoslint.core.findings import Notice, NoticeKind
+from qoslint.core.results.findings import Notice, NoticeKind
 from qoslint.core.text import format_count, join_truncated, join_with_and
 
 

@@ -19,7 +19,7 @@ from qoslint.discovery.inference.variants import SHARED_NAMES, VariantIndex
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
-from qoslint.source.paths import iter_parents
+from qoslint.source.files.paths import iter_parents
 
 Target: TypeAlias = RenderTarget | UnresolvedTarget
 Entries: TypeAlias = Mapping[Route, Sequence[Target]]

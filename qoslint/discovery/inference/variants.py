@@ -21,8 +21,8 @@ from types import MappingProxyType
 
 from qoslint.renderers.kustomize.references import Kustomizations, index_includers, walk_paths
 from qoslint.source.document import Route
+from qoslint.source.files.paths import find_enclosing, iter_parents
 from qoslint.source.path_roles import PathRole, Role, find_directory_role
-from qoslint.source.paths import find_enclosing, iter_parents
 
 ENVIRONMENT_WORD = re.compile(
     r"(?<![^/._-])(?:dev|develop|development|integration|test|testing|qa|uat|sandbox"

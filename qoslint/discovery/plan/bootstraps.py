@@ -8,9 +8,9 @@ from collections.abc import Iterable, Sequence
 from qoslint.discovery.inference.flux_clusters import is_bootstrap
 from qoslint.gitops.objects import TargetResolution
 from qoslint.renderers.target import RenderResult, RenderTarget
+from qoslint.source.files.paths import is_under_any
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 from qoslint.source.path_roles import SAMPLE_ROLES, find_directory_role
-from qoslint.source.paths import is_under_any
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
 
 
 def drop_archived_bootstraps(resolutions: Sequence[TargetResolution]) -> list[TargetResolution]:

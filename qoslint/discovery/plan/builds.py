@@ -47,7 +47,7 @@ from qoslint.renderers.target import (
 from qoslint.rendering.estimates import estimate_output, list_existing_inputs
 from qoslint.rendering.local_dependencies import DEPENDENCY_FILES
 from qoslint.rendering.runner import RenderRunner
-from qoslint.source.stream import CRD_KIND
+from qoslint.source.syntax.stream import CRD_KIND
 
 # Kustomize has a kind Kustomization too, so Flux's kind is recognized by its API group.
 _DEPLOYER_KINDS = GITOPS_KINDS - DATA_KINDS - {"Kustomization"}

@@ -12,10 +12,10 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import cached_property
 from typing import NamedTuple
 
-from qoslint.core.doubts import has_unknown_input
 from qoslint.core.fields import as_list
-from qoslint.core.findings import FieldPart, Location, LostValues
-from qoslint.core.gaps import Gap, GapCause
+from qoslint.core.results.doubts import has_unknown_input
+from qoslint.core.results.findings import FieldPart, Location, LostValues
+from qoslint.core.results.gaps import Gap, GapCause
 from qoslint.core.span import FieldPath, FileLine, get_line_span
 from qoslint.discovery.result import DiscardingKey, OverriddenValue, PatchAudit, PatchUse
 from qoslint.discovery.targets import TargetStatus
@@ -25,8 +25,8 @@ from qoslint.renderers.records import Overlay, OverriddenSetting, PatchPart, Pat
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.runner import RenderRunner
 from qoslint.source.document import LocationQuery, parse_valid_documents
+from qoslint.source.files.remote import is_in_repository
 from qoslint.source.locations import locate_field, locate_queries
-from qoslint.source.remote import is_in_repository
 
 
 class _User(NamedTuple):

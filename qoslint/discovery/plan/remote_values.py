@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from qoslint.core.findings import Location, SourceTextLookup
+from qoslint.core.results.findings import Location, SourceTextLookup
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.sourcemap.value_keys import locate_key_in_layers
 from qoslint.renderers.helm.values import merge_layers

@@ -17,7 +17,13 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache
 
 from qoslint.core.fields import as_mapping, as_str
-from qoslint.core.findings import FieldPart, Location, LossKind, LostValues, SourceTextLookup
+from qoslint.core.results.findings import (
+    FieldPart,
+    Location,
+    LossKind,
+    LostValues,
+    SourceTextLookup,
+)
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.discovery.plan.skipped_values import list_own_defaults
 from qoslint.discovery.result import DiscardingKey
@@ -36,12 +42,12 @@ from qoslint.source.document import (
     parse_valid_documents,
 )
 from qoslint.source.embedded import StringReader
+from qoslint.source.files.paths import join_path
+from qoslint.source.files.remote import is_mounted
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 from qoslint.source.locations import find_repeated_keys, locate_field, locate_query
 from qoslint.source.path_roles import is_vendored
-from qoslint.source.paths import join_path
-from qoslint.source.remote import is_mounted
-from qoslint.source.templates import has_control_flow
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.syntax.templates import has_control_flow
 
 _WORKLOAD_LISTS = (("resources",), ("bases",))
 """A kustomization that loses one of these lists loses whole workloads, and not their settings."""

@@ -19,13 +19,13 @@ from qoslint.discovery.result import RenderBatch
 from qoslint.discovery.targets import TargetStatus
 from qoslint.renderers.parsing import ParsedFile, UnreadReason
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Source, parse_documents
-from qoslint.source.encoding import read_text
-from qoslint.source.loader import AliasBudget, YamlError
+from qoslint.source.files.encoding import read_text
+from qoslint.source.files.recorder import RecordingTree
+from qoslint.source.files.remote import is_mounted
+from qoslint.source.files.worktree import SkipReason, WorkTree
 from qoslint.source.path_roles import is_vendored
-from qoslint.source.recorder import RecordingTree
-from qoslint.source.remote import is_mounted
-from qoslint.source.templates import load_template
-from qoslint.source.worktree import SkipReason, WorkTree
+from qoslint.source.syntax.loader import AliasBudget, YamlError
+from qoslint.source.syntax.templates import load_template
 
 _SKIPPED_REASONS = (UnreadReason.VALUES, UnreadReason.NO_KIND)
 _RESOURCE_LIST = re.compile(r"""(?:requests|limits)["']?:""")

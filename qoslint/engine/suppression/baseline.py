@@ -16,11 +16,11 @@ from functools import lru_cache
 from itertools import chain
 from typing import NamedTuple
 
-from qoslint.cluster.assembly.names import append_place
-from qoslint.core.findings import Baseline, Finding, FindingKey, Notice
-from qoslint.core.gaps import GapCause
+from qoslint.cluster.names import append_place
 from qoslint.core.grouping import group_by
-from qoslint.core.report import Report
+from qoslint.core.results.findings import Baseline, Finding, FindingKey, Notice
+from qoslint.core.results.gaps import GapCause
+from qoslint.core.results.report import Report
 from qoslint.core.text import format_count
 from qoslint.engine.deduplication import ViolationGroups, build_finding_key
 from qoslint.engine.runner import Violation

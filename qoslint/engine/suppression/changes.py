@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from qoslint.config.rules import RuleException, RuleSettings
-from qoslint.core.findings import Baseline, FindingKey
+from qoslint.core.results.findings import Baseline, FindingKey
 from qoslint.core.span import FieldPath
 from qoslint.engine.registry import Rule
 

@@ -19,7 +19,7 @@ from qoslint.cluster.manifests.suppressions import (
 )
 from qoslint.config.rules import RuleException
 from qoslint.core.fields import as_string_map
-from qoslint.core.findings import FieldPart, FieldRef, Location, ObjectId
+from qoslint.core.results.findings import FieldPart, FieldRef, Location, ObjectId
 from qoslint.core.span import FILE_START, FieldPath, get_at_path
 from qoslint.engine.suppression.coverage import ScanCoverage
 from qoslint.engine.suppression.matching import (
@@ -29,10 +29,10 @@ from qoslint.engine.suppression.matching import (
     ScopedSuppression,
 )
 from qoslint.source.document import Document, LocationQuery
-from qoslint.source.loader import YamlError
+from qoslint.source.syntax.loader import YamlError
 
 if TYPE_CHECKING:
-    from qoslint.source.comments import DirectiveComment
+    from qoslint.source.syntax.comments import DirectiveComment
 
 _TEMPLATE_COMMENT = re.compile(r"\{\{-?\s?/\*")
 
@@ -72,7 +72,7 @@ class FileComments(NamedTuple):
 
 def scan_comments(text: str) -> FileComments:
     """Return the qoslint comments of a YAML file or a template, with the lines that they cover."""
-    from qoslint.source.comments import find_template_comments, find_yaml_comments
+    from qoslint.source.syntax.comments import find_template_comments, find_yaml_comments
 
     if _TEMPLATE_COMMENT.search(text) is None:
         with contextlib.suppress(YamlError):

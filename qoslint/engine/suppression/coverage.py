@@ -16,13 +16,13 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import UNKNOWN, get_pod_status
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 from qoslint.discovery.result import Discovery
 from qoslint.engine.suppression.matching import qualify_label
 from qoslint.renderers.parsing import UnreadReason
 from qoslint.source.document import Document
+from qoslint.source.files.paths import PathSet
 from qoslint.source.locations import DocumentIndex
-from qoslint.source.paths import PathSet
 
 
 class ScanCoverage(NamedTuple):

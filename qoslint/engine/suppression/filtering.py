@@ -10,8 +10,8 @@ from qoslint.cluster.manifests.suppressions import EvaluatedSuppression
 from qoslint.config.rule_pages import RulePack, RulePage
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import format_suggestion
-from qoslint.core.findings import SuppressedFinding
 from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import SuppressedFinding
 from qoslint.engine.deduplication import ViolationGroups, build_findings, group_violations
 from qoslint.engine.kinds import SUPPRESSION_CHECK
 from qoslint.engine.locations import find_comment_anchors

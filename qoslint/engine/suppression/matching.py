@@ -13,7 +13,7 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.manifests.selectors import matches_wildcard
 from qoslint.cluster.manifests.suppressions import Suppression, SuppressionForm
-from qoslint.core.findings import FieldRef, Location, ObjectId
+from qoslint.core.results.findings import FieldRef, Location, ObjectId
 from qoslint.core.span import get_at_path
 from qoslint.engine.locations import CommentAnchors, find_container_path
 from qoslint.engine.runner import Violation

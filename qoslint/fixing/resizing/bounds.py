@@ -10,11 +10,11 @@ from typing import NamedTuple
 from qoslint.analysis.side_effects import ClusterSizes, WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.pod_names import build_pod_owner
-from qoslint.cluster.assembly.names import append_place
 from qoslint.cluster.manifests.heaps import resolve_program_inputs
 from qoslint.cluster.manifests.objects import iter_authored_containers
-from qoslint.core.findings import OBJECT, FieldRef
+from qoslint.cluster.names import append_place
 from qoslint.core.measurements import UsageResource
+from qoslint.core.results.findings import OBJECT, FieldRef
 from qoslint.core.span import FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.fixing.project_sizes import ProjectSizes, get_target_id
 from qoslint.k8s.api.pod import Resources

@@ -45,7 +45,7 @@ from qoslint.source.document import Document, LocationQuery, try_load_yaml
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import NewItem, SourceField, SourceFiles
 from qoslint.source.edit.splices import TextBlock, format_block, format_items
-from qoslint.source.remote import is_mounted
+from qoslint.source.files.remote import is_mounted
 
 _ORDER_COMMENT = "# An entry with only a name keeps the order. Remove it if the base removes it."
 

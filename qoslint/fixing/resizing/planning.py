@@ -19,11 +19,11 @@ from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.analysis.side_effects import WorkloadKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.assembly.names import append_place
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.cluster.manifests.placeholders import has_placeholder
+from qoslint.cluster.names import append_place
 from qoslint.core.fields import as_mapping, as_str
-from qoslint.core.findings import FieldRef, Location
+from qoslint.core.results.findings import FieldRef, Location
 from qoslint.core.span import get_at_path
 from qoslint.engine.runner import Violation
 from qoslint.fixing.resizing.patches import Destination, PatchField
@@ -33,8 +33,8 @@ from qoslint.renderers.records import Overlay
 from qoslint.rendering.field_sources import FieldSources, get_document_target
 from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.fields import NewItem, SourceField, SourceFiles
+from qoslint.source.files.paths import is_under_templates
 from qoslint.source.locations import locate_query
-from qoslint.source.paths import is_under_templates
 from qoslint.usage.guards import Amounts
 from qoslint.usage.sizing import MeasuredRequest
 

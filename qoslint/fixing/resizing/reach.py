@@ -23,7 +23,7 @@ from qoslint.analysis.priorities import PRIORITY_CLASS_PATH
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS, iter_authored_containers
 from qoslint.core.fields import get_str
-from qoslint.core.findings import FieldRef, Location
+from qoslint.core.results.findings import FieldRef, Location
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.fixing.project_sizes import ProjectSizes, Readmit, list_inputs
 from qoslint.fixing.resizing.bounds import OtherChange, SizeBounds

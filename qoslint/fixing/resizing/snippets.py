@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping, get_field
-from qoslint.core.findings import Location
+from qoslint.core.results.findings import Location
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.core.text import join_truncated, join_with_and
 from qoslint.fixing.project_sizes import ProjectSizes
@@ -33,9 +33,9 @@ from qoslint.source.document import Document, LocationQuery
 from qoslint.source.edit.changes import UnsafeEditError
 from qoslint.source.edit.fields import SourceFiles
 from qoslint.source.edit.splices import format_block, format_flow
+from qoslint.source.files.paths import is_under_templates
+from qoslint.source.files.remote import is_mounted
 from qoslint.source.locations import locate_queries
-from qoslint.source.paths import is_under_templates
-from qoslint.source.remote import is_mounted
 from qoslint.usage.guards import is_generated
 
 

@@ -7,7 +7,7 @@ from itertools import groupby
 from operator import attrgetter
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.assembly.names import append_place
+from qoslint.cluster.names import append_place
 from qoslint.core.measurements import MeasuredRange, UsageResource
 from qoslint.core.style import PLAIN_STYLE
 from qoslint.core.text import join_with_and

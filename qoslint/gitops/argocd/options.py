@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 
-from qoslint.source.worktree import MANIFEST_SUFFIXES
+from qoslint.source.files.worktree import MANIFEST_SUFFIXES
 
 LOAD_RESTRICTOR_NONE = "restrictor"
 """Kustomize runs with `--load-restrictor LoadRestrictionsNone`."""

@@ -35,8 +35,8 @@ from qoslint.gitops.repository import (
     resolve_source_roots,
 )
 from qoslint.renderers.records import ArgoCluster
-from qoslint.source.recorder import Recorder
-from qoslint.source.remote import redact_url
+from qoslint.source.files.recorder import Recorder
+from qoslint.source.files.remote import redact_url
 
 register_types(ArgoCluster)
 

@@ -35,9 +35,9 @@ from qoslint.renderers.errors import TemplateError
 from qoslint.renderers.secrets import UNKNOWN_VALUE
 from qoslint.renderers.target import InlineManifest, InlineSpec
 from qoslint.source.document import load_yaml_cached
-from qoslint.source.dumper import dump_template
-from qoslint.source.loader import YamlError
-from qoslint.source.stream import split_documents
+from qoslint.source.syntax.dumper import dump_template
+from qoslint.source.syntax.loader import YamlError
+from qoslint.source.syntax.stream import split_documents
 
 OPERATOR_GROUP = "fluxcd.controlplane.io"
 PROVIDER_KIND = "ResourceSetInputProvider"

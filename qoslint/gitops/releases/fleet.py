@@ -7,8 +7,8 @@ import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from qoslint.core.doubts import Doubt, DoubtKind, Doubts
 from qoslint.core.fields import as_list, as_mapping, get_field, get_str, is_true, iter_strings
+from qoslint.core.results.doubts import Doubt, DoubtKind, Doubts
 from qoslint.gitops.objects import GitOpsObject, TargetResolution, collect_layers
 from qoslint.gitops.releases.file_names import FLEET_FILES
 from qoslint.gitops.releases.release import (

@@ -18,7 +18,6 @@ from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
 from fnmatch import fnmatchcase
 
-from qoslint.core.doubts import Doubts
 from qoslint.core.fields import (
     Fields,
     as_list,
@@ -28,7 +27,8 @@ from qoslint.core.fields import (
     is_true,
     iter_strings,
 )
-from qoslint.core.findings import Notice
+from qoslint.core.results.doubts import Doubts
+from qoslint.core.results.findings import Notice
 from qoslint.core.span import get_at_path
 from qoslint.core.text import join_truncated
 from qoslint.gitops.doubts import UNKNOWN_INPUT
@@ -72,7 +72,7 @@ from qoslint.renderers.records import HelmParameter, ValuesLayer
 from qoslint.renderers.secrets import UNKNOWN_VALUE
 from qoslint.renderers.target import UnresolvedTarget
 from qoslint.source.document import Document, InvalidDocument, Source, parse_documents
-from qoslint.source.paths import join_path
+from qoslint.source.files.paths import join_path
 
 _TEMPLATE = re.compile(r"^[ \t]*+(?!#).*\{\{", re.MULTILINE)
 _CHART_LINE = re.compile(r"^[ -]*+chart: *+[\"']?([\w./-]+)", re.MULTILINE)

@@ -16,12 +16,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from qoslint.core.fields import Fields, as_mapping, get_field
-from qoslint.core.process import run_process
-from qoslint.core.scratch import ScratchDirectory
+from qoslint.core.system.process import run_process
+from qoslint.core.system.scratch import ScratchDirectory
 from qoslint.core.text import truncate_start
 from qoslint.renderers.helm.values import merge_maps
 from qoslint.source.document import load_yaml, parse_valid_documents
-from qoslint.source.loader import YamlError
+from qoslint.source.syntax.loader import YamlError
 
 DEFAULT_ENVIRONMENT = "default"
 _NO_RELEASES_STATUS = 3

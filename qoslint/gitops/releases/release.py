@@ -8,8 +8,8 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping
-from qoslint.core.findings import Notice, Remark
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.findings import Notice, Remark
+from qoslint.core.results.gaps import GapCause
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.gitops.doubts import build_unreadable_doubt
 from qoslint.gitops.objects import GitOpsObject, TargetResolution, UnresolvedTargetError
@@ -25,9 +25,9 @@ from qoslint.renderers.records import ChartSpec, HelmParameter, ValuesLayer, bui
 from qoslint.renderers.secrets import UNKNOWN_VALUE
 from qoslint.renderers.target import RenderTarget, UnresolvedRelease, UnresolvedTarget
 from qoslint.source.document import ApplyMethod, InvalidDocument
+from qoslint.source.files.paths import join_under_root
+from qoslint.source.files.remote import is_mounted
 from qoslint.source.locations import locate_query
-from qoslint.source.paths import join_under_root
-from qoslint.source.remote import is_mounted
 
 COMMAND_ADVICE = "add a `commands` entry that prints its manifests"
 

@@ -7,18 +7,18 @@ from posixpath import basename
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.assembly.inventory import list_importers
-from qoslint.cluster.assembly.members import is_other_environment
-from qoslint.cluster.assembly.spec import list_context_kinds
-from qoslint.core.findings import SourceTextLookup
+from qoslint.cluster.inventory import list_importers
+from qoslint.cluster.membership.members import is_other_environment
+from qoslint.cluster.spec import list_context_kinds
+from qoslint.core.results.findings import SourceTextLookup
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.discovery.result import Discovery
 from qoslint.project.selection.selector import Selector
 from qoslint.project.selection.types import get_route
 from qoslint.source.document import InvalidDocument
-from qoslint.source.paths import PathSet
-from qoslint.source.text_fields import find_kinds
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.files.paths import PathSet
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.syntax.text_fields import find_kinds
 
 
 def iter_failed_context(

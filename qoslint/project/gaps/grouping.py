@@ -27,13 +27,13 @@ from functools import cache, cached_property, partial
 from itertools import chain, takewhile
 
 from qoslint.core.fields import Fields, as_list
-from qoslint.core.gaps import Gap, GapCause, GapGroup
 from qoslint.core.grouping import group_by
+from qoslint.core.results.gaps import Gap, GapCause, GapGroup
 from qoslint.core.text import join_truncated, join_with_and, join_with_or
 from qoslint.discovery.result import TARGET_INPUT_REASONS, Discovery
-from qoslint.source.annotated_yaml import format_flow_value
-from qoslint.source.exclusion import format_exclude_option
-from qoslint.source.paths import PathSet, iter_parents
+from qoslint.source.edit.annotated_yaml import format_flow_value
+from qoslint.source.files.exclusion import format_exclude_option
+from qoslint.source.files.paths import PathSet, iter_parents
 
 _SLOT = re.compile(r"\{(\w+)\}")
 _REPORT_SLOT = "{verbose_report}"

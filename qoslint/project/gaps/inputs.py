@@ -7,10 +7,10 @@ import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from qoslint.core.findings import OBJECT
-from qoslint.core.gaps import OR_EXCLUDE, SEE_ERROR, Gap, GapCause
+from qoslint.core.results.findings import OBJECT
+from qoslint.core.results.gaps import OR_EXCLUDE, SEE_ERROR, Gap, GapCause
+from qoslint.core.results.verdicts import Fault
 from qoslint.core.serialization import compute_digest
-from qoslint.core.verdicts import Fault
 from qoslint.discovery.inference.other_tools import get_tool_advice
 from qoslint.discovery.inference.variants import is_production
 from qoslint.discovery.layout import CHART_FILE
@@ -21,11 +21,11 @@ from qoslint.remote.references import FETCH_COMMAND
 from qoslint.remote.store import FetchFailure
 from qoslint.renderers.records import ChartSpec, Overlay
 from qoslint.renderers.target import DirectorySpec
-from qoslint.source.availability import list_empty_submodules
 from qoslint.source.document import Document, InvalidDocument
+from qoslint.source.files.availability import list_empty_submodules
+from qoslint.source.files.paths import PathSet, find_enclosing, iter_parents
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason, WorkTree
 from qoslint.source.locations import DocumentIndex
-from qoslint.source.paths import PathSet, find_enclosing, iter_parents
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, SkipReason, WorkTree
 
 _REMOTE_CHART = "--fetch REPOSITORY_URL/CHART:VERSION"
 _PAIRING_REMEDY = (

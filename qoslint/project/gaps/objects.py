@@ -11,20 +11,20 @@ from dataclasses import replace
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import UNKNOWN, get_pod_status
-from qoslint.cluster.assembly.inventory import Inventory
-from qoslint.cluster.assembly.names import is_users_name
+from qoslint.cluster.inventory import Inventory
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.stray_settings import find_stray_settings
 from qoslint.cluster.mutation.injectors import Injector, load_injectors
-from qoslint.core.gaps import ADD_TO_CONTEXT, Gap, GapCause
+from qoslint.cluster.names import is_users_name
 from qoslint.core.grouping import group_by
+from qoslint.core.results.gaps import ADD_TO_CONTEXT, Gap, GapCause
 from qoslint.core.serialization import compute_digest
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.discovery.result import Discovery
 from qoslint.gitops.objects import DataReference, list_data_objects
 from qoslint.renderers.parsing import find_data_settings
-from qoslint.source.remote import is_mounted
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.files.remote import is_mounted
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 
 _HASH_SUFFIX = re.compile(r"-[a-z0-9]{10}$")
 _EXCLUSION_REMEDIES = {

@@ -7,7 +7,7 @@ import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.assembly.names import STANDALONE
+from qoslint.cluster.names import STANDALONE
 from qoslint.config.file import parse_config_text
 from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import CONFIG_FILE_NAME, ProjectInputs
@@ -35,8 +35,8 @@ from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
 from qoslint.project.state import ProjectState
 from qoslint.rendering.shared_renders import SharedRenders
-from qoslint.source.annotated_yaml import AnnotatedLine, format_flow_value
 from qoslint.source.document import Route
+from qoslint.source.edit.annotated_yaml import AnnotatedLine, format_flow_value
 
 _INDENT = "    "
 _MAX_NODES = 8

@@ -10,7 +10,7 @@ from types import MappingProxyType
 from typing import Literal, NamedTuple
 
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.assembly.inventory import Inventory, InventoryItem
+from qoslint.cluster.inventory import Inventory, InventoryItem
 from qoslint.cluster.mutation.injectors import load_injectors
 from qoslint.cluster.nodes.kubelet_sources import KUBELET_SOURCE_READERS, read_kubelet_sources
 from qoslint.cluster.nodes.presets import find_instance_preset
@@ -20,9 +20,9 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.discovery.result import Discovery
 from qoslint.renderers.parsing import UnreadReason
 from qoslint.source.document import Route, load_yaml
-from qoslint.source.encoding import NotTextError, decode_text
-from qoslint.source.loader import YamlError
-from qoslint.source.worktree import UnreadableFileError, WorkTree
+from qoslint.source.files.encoding import NotTextError, decode_text
+from qoslint.source.files.worktree import UnreadableFileError, WorkTree
+from qoslint.source.syntax.loader import YamlError
 
 _VERSION_FIELDS: Mapping[tuple[str, str], FieldPath] = MappingProxyType(
     {

@@ -16,19 +16,19 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.assembly.scopes import is_scope_object
-from qoslint.cluster.assembly.standalone import lacks_namespace
+from qoslint.cluster.membership.standalone import lacks_namespace
 from qoslint.cluster.mutation.policies import POLICY_KINDS
-from qoslint.core.gaps import GapCause
+from qoslint.cluster.scopes import is_scope_object
+from qoslint.core.results.gaps import GapCause
 from qoslint.discovery.inference.variants import split_variant
 from qoslint.discovery.layout import CHART_TESTS
 from qoslint.discovery.targets import TargetStatus
 from qoslint.project.installations.chart_entries import GuessedRelease
 from qoslint.project.installations.cluster_inputs import list_cluster_inputs
 from qoslint.project.state import ProjectState
-from qoslint.source.annotated_yaml import is_yaml_safe
 from qoslint.source.document import Route
-from qoslint.source.paths import find_enclosing, is_under_any, iter_parents
+from qoslint.source.edit.annotated_yaml import is_yaml_safe
+from qoslint.source.files.paths import find_enclosing, is_under_any, iter_parents
 
 _MAX_NAME_LENGTH = 253
 _FAILURES = (GapCause.RENDER_FAILED, GapCause.STANDALONE)

@@ -20,7 +20,7 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.admission.summary import get_pod_status
 from qoslint.core.errors import ConfigError
-from qoslint.core.findings import Severity
+from qoslint.core.results.findings import Severity
 from qoslint.project.check import check_state
 from qoslint.project.init.proposal import ChartEntry, ClusterEntry, Proposal
 from qoslint.project.state import ProjectState

@@ -22,7 +22,7 @@ from functools import cache
 from itertools import chain
 
 from qoslint.core.errors import ConfigError
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 from qoslint.core.schema import Json
 from qoslint.discovery.inference.other_tools import ToolFile
 from qoslint.project.installations.context_namespaces import find_unplaced_workload

@@ -21,8 +21,8 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
-from qoslint.core.gaps import GapCause
 from qoslint.core.grouping import group_by
+from qoslint.core.results.gaps import GapCause
 from qoslint.core.schema import Json
 from qoslint.core.text import join_truncated
 from qoslint.discovery.inference.values_names import (
@@ -34,7 +34,7 @@ from qoslint.discovery.inference.values_names import (
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, is_production
 from qoslint.discovery.targets import TargetStatus
 from qoslint.renderers.options import derive_release_name, format_pipeline_value
-from qoslint.source.paths import is_under_any
+from qoslint.source.files.paths import is_under_any
 
 _UNKNOWN_FILE = "OTHER_FILE"
 _MAX_NAME_LENGTH = 40

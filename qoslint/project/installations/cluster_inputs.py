@@ -14,14 +14,14 @@ from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
-from qoslint.cluster.assembly.assignment import ClusterRouter
+from qoslint.cluster.membership.assignment import ClusterRouter
 from qoslint.config.loader import Config
 from qoslint.discovery.targets import Plan
 from qoslint.renderers.kustomize.references import walk_includes
 from qoslint.renderers.options import RenderOptions
 from qoslint.renderers.records import ChartSpec, Overlay
 from qoslint.renderers.target import RenderTarget
-from qoslint.source.paths import is_under_any, iter_parents
+from qoslint.source.files.paths import is_under_any, iter_parents
 
 
 def add_cluster_inputs(options: RenderOptions, config: Config, plan: Plan) -> RenderOptions:

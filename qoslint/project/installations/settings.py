@@ -17,12 +17,12 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.assembly.assignment import ClusterRouter
-from qoslint.cluster.assembly.names import STANDALONE, describe_place, is_users_name
+from qoslint.cluster.membership.assignment import ClusterRouter
+from qoslint.cluster.names import STANDALONE, describe_place, is_users_name
 from qoslint.config.loader import Config
 from qoslint.core.fields import Fields, as_mapping
-from qoslint.core.gaps import GapCause
 from qoslint.core.grouping import group_by
+from qoslint.core.results.gaps import GapCause
 from qoslint.core.schema import Json
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.discovery.layout import CHART_FILE
@@ -37,8 +37,8 @@ from qoslint.project.installations.chart_entries import (
 )
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderResult, RenderTarget
-from qoslint.source.annotated_yaml import format_flow_value
 from qoslint.source.document import Route
+from qoslint.source.edit.annotated_yaml import format_flow_value
 
 _FILE = ".qoslint.yaml"
 

@@ -23,12 +23,12 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.pod_names import PodOwner, PodOwnerIndex, build_pod_owner
-from qoslint.cluster.assembly.names import format_choices, get_shown_name
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
-from qoslint.core.findings import Notice, NoticeKind, Remark
-from qoslint.core.gaps import Gap, GapCause
+from qoslint.cluster.names import format_choices, get_shown_name
 from qoslint.core.grouping import group_by
 from qoslint.core.measurements import MeasuredUsage
+from qoslint.core.results.findings import Notice, NoticeKind, Remark
+from qoslint.core.results.gaps import Gap, GapCause
 from qoslint.core.text import format_remainder, join_truncated, join_with_or
 from qoslint.discovery.inference.variants import split_variant
 from qoslint.project.installations.chart_entries import split_path_words
@@ -37,8 +37,8 @@ from qoslint.project.state import ProjectState
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.field_sources import get_document_target
-from qoslint.source.paths import is_under_any
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.files.paths import is_under_any
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 from qoslint.usage.attribution import RivalBuilds
 from qoslint.usage.measurements import find_owners
 from qoslint.usage.readers.loader import LoadedUsage, UnmatchedUsage, load_usage

@@ -32,8 +32,8 @@ from qoslint.renderers.kustomize.origins import iter_source_objects
 from qoslint.renderers.records import ChartSpec, Overlay
 from qoslint.renderers.target import RenderTarget
 from qoslint.source.document import DocumentKey
-from qoslint.source.encoding import read_text
-from qoslint.source.paths import join_path
+from qoslint.source.files.encoding import read_text
+from qoslint.source.files.paths import join_path
 
 _COPYING_FIELDS = ("replacements", "vars", "transformers")
 

@@ -10,11 +10,11 @@ import tarfile
 import zlib
 from pathlib import Path
 
-from qoslint.core.process import MIB
+from qoslint.core.system.process import MIB
 from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.errors import FetchError
-from qoslint.source.paths import iter_parents
-from qoslint.source.worktree import MAX_DIRECTORY_DEPTH, WorkTree
+from qoslint.source.files.paths import iter_parents
+from qoslint.source.files.worktree import MAX_DIRECTORY_DEPTH, WorkTree
 
 MAX_UNPACKED_BYTES = 256 * MIB
 MAX_MEMBERS = 100_000

@@ -15,8 +15,8 @@ from qoslint.remote.download.http import require_success
 from qoslint.remote.download.job import Download, Job, select_version
 from qoslint.remote.download.oci import resolve_artifact
 from qoslint.source.document import load_yaml
-from qoslint.source.loader import YamlError
-from qoslint.source.remote import FILE_NAME, RemoteSource
+from qoslint.source.files.remote import FILE_NAME, RemoteSource
+from qoslint.source.syntax.loader import YamlError
 
 _ENTRIES_INDENT = re.compile(r"^entries:\r?\n( {1,8})", re.MULTILINE)
 _OCI_LINK = re.compile(r"(oci://[^/]*[^:@]*)[:@]?(.*)")

@@ -9,8 +9,8 @@ from functools import partial
 from pathlib import Path
 
 from qoslint.core.errors import raise_if_exhausted
-from qoslint.core.process import MIB, ProcessLimits, start_process
-from qoslint.core.scratch import ScratchDirectory
+from qoslint.core.system.process import MIB, ProcessLimits, start_process
+from qoslint.core.system.scratch import ScratchDirectory
 from qoslint.remote.download.transfers import Supervisor, Transfer, get_progress
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.packages import RendererPackage

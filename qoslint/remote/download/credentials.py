@@ -11,14 +11,14 @@ from contextlib import suppress
 from pathlib import Path
 
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
-from qoslint.core.process import ProcessLimits, ProcessResult, start_process
-from qoslint.core.programs import find_on_path
-from qoslint.core.user_environment import build_user_environment, is_in_work_tree
+from qoslint.core.system.process import ProcessLimits, ProcessResult, start_process
+from qoslint.core.system.programs import find_on_path
+from qoslint.core.system.user_environment import build_user_environment, is_in_work_tree
 from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.transfers import get_progress
 from qoslint.source.document import load_yaml
-from qoslint.source.loader import YamlError
+from qoslint.source.syntax.loader import YamlError
 
 _DOCKER_HUB = "https://index.docker.io/v1/"
 

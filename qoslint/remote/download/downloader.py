@@ -33,8 +33,8 @@ from qoslint.remote.references import parse_repository_alias
 from qoslint.remote.semver import is_version_in_range
 from qoslint.remote.store import FetchFailure, SourceStore, StoredIndex, StoredSource
 from qoslint.remote.waiting import WaitingBudget
-from qoslint.source.git_metadata import parse_remote_urls, read_git_file
-from qoslint.source.remote import RemoteSource, strip_credentials
+from qoslint.source.files.git_metadata import parse_remote_urls, read_git_file
+from qoslint.source.files.remote import RemoteSource, strip_credentials
 
 _LOGGER = logging.getLogger(__name__)
 

@@ -17,13 +17,13 @@ from requests.adapters import BaseAdapter
 from urllib3.connection import HTTPSConnection
 
 from qoslint.core.fields import Fields, get_str
-from qoslint.core.process import MIB
+from qoslint.core.system.process import MIB
 from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.policy import Origin, UrlPolicy, parse_origin
 from qoslint.remote.download.transfers import get_progress
 from qoslint.remote.tls import TrustStoreAdapter, classify_tls_error
-from qoslint.source.remote import abbreviate_url
+from qoslint.source.files.remote import abbreviate_url
 
 _LOGGER = logging.getLogger(__name__)
 

@@ -13,7 +13,7 @@ from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.policy import UrlPolicy
 from qoslint.remote.semver import is_version_in_range, parse_semver
-from qoslint.source.remote import RemoteSource
+from qoslint.source.files.remote import RemoteSource
 
 EXACT_VERSION = re.compile(r"v?\d+\.\d+\.\d+(?:[-+][\w.+-]+)?", re.ASCII)
 

@@ -18,14 +18,14 @@ from contextvars import ContextVar
 from pathlib import Path
 from typing import Generic, TypeVar
 
-from qoslint.core.process import ProcessResult, RunningProcess
 from qoslint.core.progress import stage
+from qoslint.core.system.process import ProcessResult, RunningProcess
 from qoslint.remote.causes import FetchCause
 from qoslint.remote.download.errors import FetchError
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.store import FetchFailure
 from qoslint.remote.waiting import WaitingBudget
-from qoslint.source.remote import strip_port
+from qoslint.source.files.remote import strip_port
 
 _Result = TypeVar("_Result")
 

@@ -8,13 +8,13 @@ from functools import cache
 from typing import NamedTuple
 
 from qoslint.core.fields import as_mapping, get_field, get_str, is_true, iter_mappings, iter_strings
-from qoslint.core.findings import Notice
 from qoslint.core.package_data import find_data_dir
+from qoslint.core.results.findings import Notice
 from qoslint.remote.semver import is_version_in_range
 from qoslint.renderers.helm.charts import ChartTree, walk_charts
 from qoslint.renderers.records import ChartSpec
 from qoslint.source.document import load_yaml
-from qoslint.source.text_fields import find_kinds
+from qoslint.source.syntax.text_fields import find_kinds
 
 _CRD_SCHEMA = re.compile(
     r"""

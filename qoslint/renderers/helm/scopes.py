@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 from qoslint.core.span import FieldPath
 from qoslint.renderers.helm.charts import FILE_SCHEME, ChartTree, parse_dependencies
+from qoslint.source.files.remote import is_mounted
 from qoslint.source.path_roles import is_vendored
-from qoslint.source.remote import is_mounted
 
 
 def is_library(node: ChartTree) -> bool:

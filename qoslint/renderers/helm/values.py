@@ -7,7 +7,7 @@ from functools import lru_cache
 from typing import TypeAlias
 
 from qoslint.core.fields import as_mapping, get_field, map_leaves
-from qoslint.core.findings import FieldPart
+from qoslint.core.results.findings import FieldPart
 from qoslint.core.span import FieldPath, get_at_path, omit_fields
 from qoslint.renderers.errors import BrokenFileError, RenderError
 from qoslint.renderers.helm import strvals
@@ -15,9 +15,9 @@ from qoslint.renderers.helm.charts import ChartDependency, ChartTree
 from qoslint.renderers.records import HelmParameter, ValuesLayer
 from qoslint.source.document import load_yaml_cached
 from qoslint.source.embedded import find_string_line
-from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_in_text
-from qoslint.source.stream import DocumentChunk, split_documents
+from qoslint.source.syntax.loader import YamlError
+from qoslint.source.syntax.stream import DocumentChunk, split_documents
 
 HelmValues: TypeAlias = Mapping[str, object]
 

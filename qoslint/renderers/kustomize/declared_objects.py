@@ -19,7 +19,7 @@ from qoslint.renderers.kustomize.origins import SourceObject, match_origins
 from qoslint.renderers.kustomize.patching.markers import Patch
 from qoslint.renderers.parsing import ResourceId
 from qoslint.renderers.records import DocumentOrigin, Overlay
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 
 _Name: TypeAlias = tuple[str, str, str]
 """A group, a kind and a name."""

@@ -10,10 +10,10 @@ from types import MappingProxyType
 from typing import Any, NamedTuple, TypeAlias
 
 from qoslint.core.fields import as_list, as_mapping, get_field
-from qoslint.core.findings import FieldPart
+from qoslint.core.results.findings import FieldPart
+from qoslint.core.results.verdicts import Fault
 from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import FieldPath
-from qoslint.core.verdicts import Fault
 from qoslint.remote.references import build_chart_source, format_remedy, parse_kustomize_url
 from qoslint.renderers.errors import BrokenFileError, RenderError
 from qoslint.renderers.kustomize.kustomization import (
@@ -36,10 +36,10 @@ from qoslint.renderers.kustomize.references import is_kustomization, walk_paths
 from qoslint.renderers.kustomize.spelling import normalize_document, normalize_fields
 from qoslint.renderers.records import build_chart_remote
 from qoslint.source.document import Document, RemoteDependency, Source, parse_all_documents
+from qoslint.source.files.paths import join_path
+from qoslint.source.files.remote import MOUNT_ROOT, redact_url
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES, MANIFEST_SUFFIXES
 from qoslint.source.locations import locate_field
-from qoslint.source.paths import join_path
-from qoslint.source.remote import MOUNT_ROOT, redact_url
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES, MANIFEST_SUFFIXES
 
 TextReader: TypeAlias = Callable[[str], str | None]
 """A function from a root-relative path to its text, or to None if it is missing."""

@@ -10,7 +10,7 @@ from typing import NamedTuple, TypeGuard
 
 from qoslint.core.fields import as_list, get_field, get_str
 from qoslint.core.span import FieldPath
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 
 _MERGED_BY_NAME = frozenset({"images", "replicas"})
 

@@ -10,7 +10,7 @@ from qoslint.renderers.kustomize.kustomization import GENERATED_KINDS, InputRole
 from qoslint.renderers.kustomize.origins import iter_source_objects
 from qoslint.renderers.parsing import get_resource_id
 from qoslint.source.document import parse_valid_documents
-from qoslint.source.paths import join_path
+from qoslint.source.files.paths import join_path
 
 _LOCAL_CONFIG = {"config.kubernetes.io/local-config": "true"}
 """Kustomize drops objects with this annotation from its output."""

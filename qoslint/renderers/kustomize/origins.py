@@ -17,7 +17,7 @@ from qoslint.renderers.kustomize.documents import scan_source_id
 from qoslint.renderers.parsing import ResourceId, get_resource_id
 from qoslint.renderers.records import DocumentOrigin
 from qoslint.source.document import parse_valid_documents
-from qoslint.source.stream import CRD_KIND, split_documents
+from qoslint.source.syntax.stream import CRD_KIND, split_documents
 
 _SAMPLE_SIZE = 100
 _MAX_COMPARED = 1000

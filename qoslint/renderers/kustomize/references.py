@@ -8,7 +8,7 @@ from itertools import islice
 from typing import NamedTuple
 
 from qoslint.core.fields import as_list, get_str, iter_strings
-from qoslint.core.findings import SourceTextLookup
+from qoslint.core.results.findings import SourceTextLookup
 from qoslint.renderers.kustomize.kustomization import (
     PLUGIN_FIELDS,
     InputRole,
@@ -17,8 +17,8 @@ from qoslint.renderers.kustomize.kustomization import (
 )
 from qoslint.renderers.kustomize.spelling import normalize_fields
 from qoslint.source.document import parse_valid_documents
-from qoslint.source.paths import join_path
-from qoslint.source.remote import redact_url
+from qoslint.source.files.paths import join_path
+from qoslint.source.files.remote import redact_url
 
 # These fields list files of complete objects. Only the first two are deployed.
 _OBJECT_FIELDS = ("resources", "bases", "crds", "generators", "transformers", "validators")

@@ -20,8 +20,8 @@ from uuid import uuid4
 
 from qoslint.core.errors import raise_if_exhausted
 from qoslint.core.fields import as_mapping
-from qoslint.core.scratch import ScratchDirectory
 from qoslint.core.span import FieldPath
+from qoslint.core.system.scratch import ScratchDirectory
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.kustomize.documents import (
     dump_document,
@@ -36,7 +36,7 @@ from qoslint.renderers.kustomize.spelling import normalize_fields
 from qoslint.renderers.kustomize.unknown_fields import drop_unknown_fields
 from qoslint.renderers.records import Overlay
 from qoslint.source.document import InvalidDocument, parse_all_documents, parse_valid_documents
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 
 _PLACEHOLDERS_FILE = f"placeholders-{uuid4().hex}.yaml"
 """Random, so that no repository file can have this name."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from qoslint.core.escaping import escape_ci_commands, escape_hidden, sanitize_text
-from qoslint.core.findings import Severity, SourceTextLookup
-from qoslint.core.report import Report
+from qoslint.core.results.findings import Severity, SourceTextLookup
+from qoslint.core.results.report import Report
 from qoslint.core.style import Style
 from qoslint.reports.check.findings import (
     Annotation,

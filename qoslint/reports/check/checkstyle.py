@@ -6,8 +6,8 @@ from itertools import groupby
 from xml.etree import ElementTree as ET
 
 from qoslint.core.escaping import escape_hidden, sanitize_text, serialize_xml
-from qoslint.core.findings import Finding, Severity, SourceTextLookup
-from qoslint.core.report import Report
+from qoslint.core.results.findings import Finding, Severity, SourceTextLookup
+from qoslint.core.results.report import Report
 from qoslint.core.style import Style
 from qoslint.reports.check.findings import format_message_with_related, prepare_findings
 

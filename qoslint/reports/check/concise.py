@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from qoslint.core.escaping import escape_ci_commands, sanitize_text
-from qoslint.core.findings import Finding, SourceTextLookup
-from qoslint.core.report import Report
+from qoslint.core.results.findings import Finding, SourceTextLookup
+from qoslint.core.results.report import Report
 from qoslint.core.style import Style
 from qoslint.reports.check.findings import format_location, format_message, prepare_findings
 from qoslint.reports.check.gaps import omit_summarized_findings

@@ -11,10 +11,10 @@ from dataclasses import replace
 from functools import cache
 from typing import NamedTuple, TypeAlias
 
-from qoslint.cluster.assembly.names import rank_environment
+from qoslint.cluster.names import rank_environment
 from qoslint.core.escaping import sanitize_text
-from qoslint.core.findings import Finding, Location, SourceTextLookup
-from qoslint.core.report import Report
+from qoslint.core.results.findings import Finding, Location, SourceTextLookup
+from qoslint.core.results.report import Report
 from qoslint.core.span import LineIndex, Position, Span, get_line_span
 from qoslint.core.text import format_count, join_truncated
 from qoslint.reports.common.prose import describe_places

@@ -13,9 +13,9 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.core.escaping import escape_hidden, sanitize_text, take_fitting_lines
-from qoslint.core.findings import Finding, Remark, Severity
-from qoslint.core.gaps import Gap, GapCause, GapGroup
-from qoslint.core.report import Report
+from qoslint.core.results.findings import Finding, Remark, Severity
+from qoslint.core.results.gaps import Gap, GapCause, GapGroup
+from qoslint.core.results.report import Report
 from qoslint.core.style import Style
 from qoslint.core.text import join_truncated, join_with_and
 

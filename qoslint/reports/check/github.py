@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from itertools import groupby
 
 from qoslint.core.escaping import escape_ci_commands, escape_hidden, sanitize_text
-from qoslint.core.findings import Finding, Severity, SourceTextLookup
-from qoslint.core.report import Report, RuleInfo
+from qoslint.core.results.findings import Finding, Severity, SourceTextLookup
+from qoslint.core.results.report import Report, RuleInfo
 from qoslint.core.style import Style
 from qoslint.core.text import format_count
 from qoslint.reports.check.concise import format_concise_line

@@ -23,7 +23,8 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.escaping import sanitize_text
-from qoslint.core.findings import (
+from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import (
     LISTED_MISSING_REQUESTS,
     OBJECT,
     Finding,
@@ -34,8 +35,7 @@ from qoslint.core.findings import (
     choose_move,
     describe_values_keys,
 )
-from qoslint.core.grouping import group_by
-from qoslint.core.report import Report, RuleInfo
+from qoslint.core.results.report import Report, RuleInfo
 from qoslint.core.span import format_field_path
 from qoslint.core.text import format_count, join_truncated
 from qoslint.reports.check.findings import (

@@ -7,8 +7,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from qoslint.core.escaping import escape_hidden, sanitize_text
-from qoslint.core.findings import Finding, Location, Replacement, Severity, SourceTextLookup
-from qoslint.core.report import Report
+from qoslint.core.results.findings import Finding, Location, Replacement, Severity, SourceTextLookup
+from qoslint.core.results.report import Report
 from qoslint.core.span import Position, Span
 from qoslint.core.style import Style
 from qoslint.reports.check.findings import (

@@ -8,8 +8,8 @@ from types import MappingProxyType
 from typing import TypeAlias
 
 from qoslint.core.errors import PluginError, UsageError, format_suggestion
-from qoslint.core.findings import SourceTextLookup
-from qoslint.core.report import Report
+from qoslint.core.results.findings import SourceTextLookup
+from qoslint.core.results.report import Report
 from qoslint.core.style import PLAIN_STYLE, Style
 
 Reporter: TypeAlias = Callable[[Report, SourceTextLookup, Style], str]

@@ -7,10 +7,10 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from qoslint.cluster.assembly.names import is_users_name, rank_environment
+from qoslint.cluster.names import is_users_name, rank_environment
 from qoslint.core.escaping import escape_hidden, sanitize_text
-from qoslint.core.findings import Finding, Severity
-from qoslint.core.report import Report
+from qoslint.core.results.findings import Finding, Severity
+from qoslint.core.results.report import Report
 from qoslint.reports.check.findings import prepare_findings_by_severity
 from qoslint.reports.check.grouping import ReportItem
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import json
 
 from qoslint.core.escaping import escape_hidden, sanitize_text
-from qoslint.core.findings import Finding, Location, Severity, SourceTextLookup
-from qoslint.core.report import Report, RuleInfo
+from qoslint.core.results.findings import Finding, Location, Severity, SourceTextLookup
+from qoslint.core.results.report import Report, RuleInfo
 from qoslint.core.style import Style
 from qoslint.reports.check.findings import (
     LineLookup,

@@ -5,7 +5,7 @@ from typing import Annotated, NotRequired, TypeAlias, TypedDict, TypeVar, cast
 
 from qoslint.cluster.admission.rejections import WorkloadRejection
 from qoslint.core.fields import map_leaves
-from qoslint.core.findings import FieldRef, Location
+from qoslint.core.results.findings import FieldRef, Location
 from qoslint.core.span import format_field_path
 from qoslint.k8s.api.pod import ResourceList
 from qoslint.k8s.api.qos import QOSClass

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TypeAlias
 
-from qoslint.cluster.assembly.names import get_shown_name
+from qoslint.cluster.names import get_shown_name
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, QuantityError, parse_quantity
 from qoslint.reports.common.documents import LocationJson

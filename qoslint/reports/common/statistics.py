@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TypedDict
 
-from qoslint.core.report import Report
+from qoslint.core.results.report import Report
 from qoslint.core.style import Style
 from qoslint.reports.common.console import Column, Table, render
 

@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Annotated, Final, Literal, TypeAlias, TypedDict
 
 from qoslint.cluster.admission.cluster_evaluation import build_cluster_kubelet
-from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.nodes.kubelet import (
     EVICTION_HARD,
     Kubelet,
@@ -17,8 +16,9 @@ from qoslint.cluster.nodes.kubelet import (
 )
 from qoslint.cluster.nodes.presets import Presets, load_provider
 from qoslint.cluster.nodes.profile import NO_PROFILE_HELP, parse_node_profile
+from qoslint.cluster.spec import ClusterSpec
 from qoslint.core.errors import UsageError
-from qoslint.core.findings import HERE, FieldRef
+from qoslint.core.results.findings import HERE, FieldRef
 from qoslint.core.schema import Json
 from qoslint.k8s.api.features import DEFAULT_VERSION, Features, KubernetesVersion, resolve_features
 from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY

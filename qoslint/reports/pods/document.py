@@ -21,7 +21,7 @@ from qoslint.k8s.api.qos import QOSClass
 from qoslint.k8s.kubelet.oom import BEST_EFFORT_OOM_SCORE_ADJ, GUARANTEED_OOM_SCORE_ADJ
 from qoslint.reports.common.documents import Choices
 from qoslint.reports.usage import format_memory_peak
-from qoslint.source.remote import is_mounted
+from qoslint.source.files.remote import is_mounted
 from qoslint.usage.measurements import ClusterMeasurements
 
 QOS_VALUES = ("Guaranteed", "Burstable", "BestEffort", "Rejected", "Unknown")

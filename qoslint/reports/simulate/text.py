@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
 from qoslint.cluster.admission.wording import format_size
-from qoslint.cluster.assembly.names import append_place, format_choices
+from qoslint.cluster.names import append_place, format_choices
 from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.eviction.timing import SLOW_STOP_SECONDS, TimingFactor

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.findings import EditValue
+from qoslint.core.results.findings import EditValue
 from qoslint.core.span import FieldPath
 
 

@@ -20,7 +20,7 @@ from functools import cache, cached_property
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import as_list
-from qoslint.core.findings import EditValue, Location
+from qoslint.core.results.findings import EditValue, Location
 from qoslint.core.span import FieldPath, LineIndex, Position, Span, get_at_path
 from qoslint.source.document import load_yaml
 from qoslint.source.edit.changes import (
@@ -41,10 +41,10 @@ from qoslint.source.embedded import (
     parse_fragment,
     split_string,
 )
-from qoslint.source.encoding import is_sops_encrypted
-from qoslint.source.loader import YamlError
-from qoslint.source.nodes import YamlNode, get_effective_entries
-from qoslint.source.stream import split_documents
+from qoslint.source.files.encoding import is_sops_encrypted
+from qoslint.source.syntax.loader import YamlError
+from qoslint.source.syntax.nodes import YamlNode, get_effective_entries
+from qoslint.source.syntax.stream import split_documents
 
 _DASH = re.compile(r"-[ \t]+")
 

@@ -11,9 +11,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
-from qoslint.core.findings import Replacement
+from qoslint.core.results.findings import Replacement
 from qoslint.core.span import FieldPath, LineIndex, Position, Span
-from qoslint.source import json_text, loader
 from qoslint.source.document import Document
 from qoslint.source.edit.changes import (
     NewValue,
@@ -22,10 +21,11 @@ from qoslint.source.edit.changes import (
     is_change_applied,
 )
 from qoslint.source.edit.splices import Splice, plan_splices
-from qoslint.source.loader import YamlError
 from qoslint.source.locations import parse_root
-from qoslint.source.nodes import YamlNode
-from qoslint.source.stream import split_documents
+from qoslint.source.syntax import json_text, loader
+from qoslint.source.syntax.loader import YamlError
+from qoslint.source.syntax.nodes import YamlNode
+from qoslint.source.syntax.stream import split_documents
 
 EditGroup = Sequence[tuple[FieldPath, NewValue]]
 """Edits that are applied together or not at all, as (path, new value) pairs."""

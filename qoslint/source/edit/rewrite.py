@@ -9,8 +9,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.core.errors import UsageError
-from qoslint.source.encoding import NotTextError, decode_text, encode_text
-from qoslint.source.worktree import UnreadableFileError, WorkTree
+from qoslint.source.files.encoding import NotTextError, decode_text, encode_text
+from qoslint.source.files.worktree import UnreadableFileError, WorkTree
 
 _NEW_FILE_FLAGS = os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC
 

@@ -20,7 +20,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from qoslint.core.findings import EditValue
+from qoslint.core.results.findings import EditValue
 from qoslint.core.span import LINE_END, LineIndex
 from qoslint.source.edit.changes import (
     DELETE,
@@ -30,8 +30,8 @@ from qoslint.source.edit.changes import (
     build_new_value,
     is_json_equal,
 )
-from qoslint.source.nodes import MappingEntry, YamlNode, get_effective_entries
-from qoslint.source.scalars import resolve_plain_scalar
+from qoslint.source.syntax.nodes import MappingEntry, YamlNode, get_effective_entries
+from qoslint.source.syntax.scalars import resolve_plain_scalar
 
 _REST_OF_LINE = re.compile(r"[ \t]*(?:#[^\n\r]*)?(?:\r\n|\n|\r|\Z)")
 _STANDALONE_COMMENT = re.compile(r"[\n\r][ \t]*#")

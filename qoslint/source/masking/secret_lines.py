@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator, Set
 from typing import TypeAlias
 
 from qoslint.core.span import split_lines
-from qoslint.source.stream import scan_kind, split_documents
+from qoslint.source.syntax.stream import scan_kind, split_documents
 
 _MASK = "*"
 # The leading literal makes the search fast, and every plain manifest is searched.

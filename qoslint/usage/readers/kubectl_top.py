@@ -12,8 +12,8 @@ from collections.abc import Iterator, Mapping
 from qoslint.cluster.admission.pod_names import POD_KIND
 from qoslint.config.amounts import AmountError, parse_amount
 from qoslint.core.errors import ConfigError
-from qoslint.core.findings import FieldRef, ObjectId
 from qoslint.core.measurements import MeasuredUsage, UsageResource
+from qoslint.core.results.findings import FieldRef, ObjectId
 
 _NAMESPACE, _POD, _NAME, _CPU, _MEMORY = "NAMESPACE", "POD", "NAME", "CPU(cores)", "MEMORY(bytes)"
 _HEADERS = (

@@ -19,7 +19,7 @@ from qoslint.core.progress import stage
 from qoslint.core.schema import Json
 from qoslint.core.text import format_count, join_truncated
 from qoslint.k8s.api.features import KubernetesVersion
-from qoslint.source.annotated_yaml import format_flow_value
+from qoslint.source.edit.annotated_yaml import format_flow_value
 from qoslint.usage.snapshot.kubectl import UNREADABLE, Kubectl, RequestError
 from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus

@@ -11,11 +11,11 @@ from pathlib import Path
 from urllib.parse import quote, urlencode
 
 from qoslint.core.errors import SnapshotError
-from qoslint.core.process import MIB, ExceededLimit, ProcessLimits, run_process
-from qoslint.core.programs import find_on_path
 from qoslint.core.schema import Json
+from qoslint.core.system.process import MIB, ExceededLimit, ProcessLimits, run_process
+from qoslint.core.system.programs import find_on_path
 from qoslint.core.text import truncate
-from qoslint.source.git_metadata import find_git_root
+from qoslint.source.files.git_metadata import find_git_root
 
 UNREADABLE = ("Forbidden", "NotFound")
 _PAGE_SIZE = 500

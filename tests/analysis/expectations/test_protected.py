@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from qoslint.analysis.expectations.protected import find_excessive_reclaim
 from qoslint.cluster.nodes.kubelet import build_kubelet
 from qoslint.cluster.nodes.profile import parse_node_profile
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.k8s.api.features import KubernetesVersion, resolve_features
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.api.quantity import ZERO, QuantityFormat, new_quantity

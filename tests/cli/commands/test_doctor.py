@@ -156,6 +156,6 @@ def test_missing_path_is_an_error(qoslint):
     ],
 )
 def test_shows_confinement(abi, switch, expected, qoslint, monkeypatch):
-    monkeypatch.setattr("qoslint.core.landlock.query_abi", lambda: abi)
+    monkeypatch.setattr("qoslint.core.system.landlock.query_abi", lambda: abi)
     monkeypatch.setenv("QOSLINT_CONFINEMENT", switch)
     assert f"Confinement: {expected}\n" in qoslint("doctor", "--renderer", "none").stdout

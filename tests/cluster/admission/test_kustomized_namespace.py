@@ -3,7 +3,7 @@
 import pytest
 
 from qoslint.cluster.admission.pipeline import admit_workloads
-from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.spec import ClusterSpec
 
 pytestmark = pytest.mark.usefixtures("unrendered")
 

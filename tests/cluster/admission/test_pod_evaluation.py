@@ -9,7 +9,7 @@ import pytest
 
 from qoslint.cluster.admission.effective_pod import EffectivePod
 from qoslint.cluster.admission.pod_evaluation import compute_qos_without_limit_ranges, evaluate_pod
-from qoslint.cluster.assembly.scopes import NamespaceScope
+from qoslint.cluster.scopes import NamespaceScope
 from qoslint.k8s.admission.chain import admit_pod
 from qoslint.k8s.admission.scope import load_scope
 from qoslint.k8s.api.admission_outcome import AdmissionStage

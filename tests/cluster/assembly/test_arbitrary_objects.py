@@ -8,14 +8,14 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from qoslint.cluster.assembly.cluster import assemble_clusters
-from qoslint.cluster.assembly.inventory import Inventory
-from qoslint.cluster.assembly.spec import ClusterSpec, build_kind_filter
+from qoslint.cluster.inventory import Inventory
 from qoslint.cluster.manifests.kinds import build_kind_registry, load_builtin_kinds
+from qoslint.cluster.spec import ClusterSpec, build_kind_filter
 from qoslint.discovery.layout import read_layout
 from qoslint.discovery.result import build_discovery
 from qoslint.renderers.parsing import parse_file_text
-from qoslint.source.recorder import Recorder, RecordingTree
-from qoslint.source.worktree import WorkTree
+from qoslint.source.files.recorder import Recorder, RecordingTree
+from qoslint.source.files.worktree import WorkTree
 
 pytestmark = pytest.mark.slow
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.manifests.workloads import KUSTOMIZED
+from qoslint.cluster.spec import ClusterSpec
 from qoslint.k8s.api.admission_outcome import AdmissionCause
 from tests.cluster.builders import cpu_deployment
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from qoslint.cluster.assembly.spec import ClusterSpec
-from qoslint.core.findings import OBJECT
+from qoslint.cluster.spec import ClusterSpec
+from qoslint.core.results.findings import OBJECT
 from qoslint.renderers.options import ChartEnvironment
 from qoslint.renderers.records import HelmParameter
 from tests.cluster.builders import cpu_deployment

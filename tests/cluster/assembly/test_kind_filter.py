@@ -1,10 +1,10 @@
 """The kinds that a run reads."""
 
-from qoslint.cluster.assembly.spec import ClusterSpec, build_kind_filter
 from qoslint.cluster.manifests.kinds import build_kind_registry, load_builtin_kinds
 from qoslint.cluster.mutation.injectors import load_injectors
 from qoslint.cluster.mutation.policies import POLICY_KINDS
 from qoslint.cluster.nodes.kubelet_sources import NODE_KINDS
+from qoslint.cluster.spec import ClusterSpec, build_kind_filter
 from qoslint.gitops.objects import DEPLOYING_KINDS
 
 KINDS = build_kind_registry(load_builtin_kinds())

@@ -3,7 +3,7 @@
 import pytest
 
 from qoslint.core.fields import as_string_map
-from qoslint.core.findings import FieldPart, FieldRef, ObjectId
+from qoslint.core.results.findings import FieldPart, FieldRef, ObjectId
 from qoslint.core.span import get_at_path
 
 

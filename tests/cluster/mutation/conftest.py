@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from qoslint.cluster.admission.pipeline import admit_workloads
-from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.mutation.injectors import load_injectors, parse_injector
+from qoslint.cluster.spec import ClusterSpec
 
 INJECTORS = load_injectors()
 BURSTABLE_OR_GUARANTEED = ["Burstable", "Guaranteed"]

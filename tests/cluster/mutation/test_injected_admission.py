@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from qoslint.cluster.admission.pipeline import admit_workloads
-from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.spec import ClusterSpec
 from qoslint.k8s.api.pod import ContainerType
 from tests.cluster.builders import cpu_deployment
 from tests.cluster.mutation.conftest import (

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from qoslint.cluster.admission.pipeline import admit_workloads
-from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.mutation.policies import MAX_POLICIES
+from qoslint.cluster.spec import ClusterSpec
 from tests.cluster.mutation.builders import cel_mutation
 
 POD = """\

@@ -9,7 +9,7 @@ import pytest
 from qoslint.cluster.admission.assumptions import report_assumptions
 from qoslint.cluster.admission.cluster_evaluation import evaluate_cluster
 from qoslint.cluster.admission.pipeline import admit_workloads
-from qoslint.cluster.assembly.spec import ClusterSpec
+from qoslint.cluster.spec import ClusterSpec
 from tests.cluster.mutation.builders import (
     DEFAULT_CPU,
     GUARANTEED,

@@ -4,7 +4,7 @@ import pytest
 
 from qoslint.cluster.nodes.kubelet import build_kubelet
 from qoslint.cluster.nodes.profile import ProfileError, parse_node_profile
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.k8s.api.features import KubernetesVersion, resolve_features
 
 REF = FieldRef(ObjectId("node.yaml", 0, ()), ())

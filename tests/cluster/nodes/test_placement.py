@@ -4,7 +4,7 @@ import pytest
 
 from qoslint.cluster.nodes.placement import HOSTNAME_LABEL, explain_node_mismatch
 from qoslint.cluster.nodes.profile import parse_node_profile
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.k8s.api.pod import Pod, Toleration
 from tests.k8s.builders import make_affinity_pod

@@ -17,7 +17,7 @@ from qoslint.cluster.nodes.presets import (
     load_provider,
 )
 from qoslint.cluster.nodes.profile import parse_node_profile
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.core.schema import validate_json
 from qoslint.k8s.api.features import SUPPORTED_VERSIONS, resolve_features
 from qoslint.source.document import load_yaml

@@ -7,7 +7,7 @@ from qoslint.cluster.nodes.profile import (
     build_kubelet_fields,
     parse_node_profile,
 )
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.k8s.api.scheduling import Taint

@@ -3,7 +3,7 @@
 import pytest
 
 from qoslint.config import charts
-from qoslint.core.findings import Location
+from qoslint.core.results.findings import Location
 from qoslint.core.span import Position, Span
 from qoslint.renderers.options import ChartEnvironment
 from qoslint.renderers.records import HelmParameter

@@ -2,8 +2,8 @@
 
 import pytest
 
-from qoslint.cluster.assembly.spec import ClusterSpec
 from qoslint.cluster.mutation.injectors import load_injectors
+from qoslint.cluster.spec import ClusterSpec
 
 
 def test_no_config_gives_one_incomplete_cluster(repository):

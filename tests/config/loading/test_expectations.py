@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.cluster.assembly.expectations import (
+from qoslint.cluster.expectations import (
     ExpectOutlives,
     ExpectPriority,
     ExpectProtected,

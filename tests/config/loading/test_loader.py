@@ -5,7 +5,7 @@ import datetime
 import pytest
 
 from qoslint.config.rules import RuleException, RuleSettings
-from qoslint.core.findings import Severity
+from qoslint.core.results.findings import Severity
 
 
 def test_preset_defaults_to_default(repository):

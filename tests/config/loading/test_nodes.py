@@ -3,7 +3,7 @@
 import pytest
 
 from qoslint.core.errors import ConfigError
-from qoslint.core.findings import FieldRef, ObjectId
+from qoslint.core.results.findings import FieldRef, ObjectId
 from qoslint.k8s.api.features import KubernetesVersion
 
 

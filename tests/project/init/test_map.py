@@ -3,7 +3,7 @@
 import pytest
 
 from qoslint.core.errors import ConfigError
-from qoslint.core.findings import Severity
+from qoslint.core.results.findings import Severity
 from qoslint.project.init.generator import generate_config
 from qoslint.source.document import load_yaml
 from tests.project.init.builders import (

@@ -12,7 +12,7 @@ from qoslint.remote.download.policy import UrlPolicy
 from qoslint.remote.options import FetchOptions
 from qoslint.remote.references import build_argocd_source, parse_kustomize_url
 from qoslint.remote.store import SourceStore
-from qoslint.source.remote import RemoteSource, split_mount
+from qoslint.source.files.remote import RemoteSource, split_mount
 from tests.builders import pod
 from tests.remote.download.builders import application
 from tests.remote.download.servers import pack

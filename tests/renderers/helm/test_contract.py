@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from qoslint.core.findings import NoticeKind
+from qoslint.core.results.findings import NoticeKind
 from qoslint.remote.semver import is_version_in_range
 from qoslint.renderers.helm import strvals
 from qoslint.renderers.helm.charts import load_chart
@@ -27,7 +27,7 @@ from qoslint.source.document import (
     load_yaml,
     parse_documents,
 )
-from qoslint.source.stream import split_documents
+from qoslint.source.syntax.stream import split_documents
 from tests.corpus import CORPUS
 from tests.renderers.conftest import BINARIES_VARIABLE, find_helm_binaries, write_files
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.core.verdicts import Fault
+from qoslint.core.results.verdicts import Fault
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.rendering import render_charts
 from qoslint.renderers.newer_names import HELM_FUNCTIONS

@@ -8,7 +8,7 @@ import tempfile
 
 import pytest
 
-from qoslint.core.process import MIB, ProcessLimits
+from qoslint.core.system.process import MIB, ProcessLimits
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm import renderers
 from qoslint.renderers.helm.rendering import render_charts

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from qoslint.core.findings import Location
+from qoslint.core.results.findings import Location
 from qoslint.core.span import Position, Span
 from qoslint.renderers.helm.rendering import render_charts
 from qoslint.renderers.helm.sourcemap.locations import trace_charts

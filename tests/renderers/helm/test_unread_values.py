@@ -11,7 +11,7 @@ from click.testing import CliRunner
 
 from qoslint import load
 from qoslint.cli.main import cli
-from qoslint.core import process
+from qoslint.core.system import process
 from qoslint.renderers.helm.sourcemap import trials
 from qoslint.renderers.helm.value_use.suggestions import list_destinations, suggest_keys
 from tests.renderers.conftest import package_chart

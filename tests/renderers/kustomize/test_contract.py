@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from qoslint.core.process import run_process
+from qoslint.core.system.process import run_process
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.renderers import find_helm_renderer
 from qoslint.renderers.kustomize.build import build_overlay, collect_overlay_inputs
@@ -19,7 +19,7 @@ from qoslint.renderers.kustomize.references import find_root_kustomizations, is_
 from qoslint.renderers.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer
 from qoslint.renderers.records import Overlay
 from qoslint.source.document import parse_valid_documents
-from qoslint.source.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 from tests.corpus import CORPUS
 
 pytestmark = pytest.mark.slow

@@ -8,7 +8,7 @@ from base64 import b64encode
 
 import pytest
 
-from qoslint.core.process import DEFAULT_LIMITS, MIB
+from qoslint.core.system.process import DEFAULT_LIMITS, MIB
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.kustomize.build import build_overlay, collect_overlay_inputs
 from qoslint.renderers.kustomize.renderers import KustomizeRenderer, find_kustomize_renderer

@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 
 pytestmark = pytest.mark.slow
 

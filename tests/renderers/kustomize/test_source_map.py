@@ -10,7 +10,7 @@ import pytest
 
 from qoslint.api import Project
 from qoslint.core.errors import ResourceError
-from qoslint.core.findings import FieldPart
+from qoslint.core.results.findings import FieldPart
 from qoslint.core.span import LineIndex, get_at_path
 from qoslint.fixing.draft import fix
 from qoslint.renderers.errors import RenderError

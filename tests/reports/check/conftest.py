@@ -2,9 +2,16 @@
 
 import pytest
 
-from qoslint.core.findings import Finding, Location, Notice, RelatedLocation, Replacement, Severity
-from qoslint.core.gaps import Gap, GapCause, GapGroup
-from qoslint.core.report import ContainerScore, Coverage, PodSummary, Report, RuleInfo
+from qoslint.core.results.findings import (
+    Finding,
+    Location,
+    Notice,
+    RelatedLocation,
+    Replacement,
+    Severity,
+)
+from qoslint.core.results.gaps import Gap, GapCause, GapGroup
+from qoslint.core.results.report import ContainerScore, Coverage, PodSummary, Report, RuleInfo
 from qoslint.core.span import Position, Span
 
 API_MANIFEST = """\

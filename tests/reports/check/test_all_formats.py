@@ -15,7 +15,7 @@ import pytest
 
 from qoslint import __version__
 from qoslint.core.errors import UsageError
-from qoslint.core.report import Coverage, Report
+from qoslint.core.results.report import Coverage, Report
 from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.reports.check.registry import FORMATS, render_report
 

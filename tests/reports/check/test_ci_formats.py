@@ -5,7 +5,7 @@ import json
 from dataclasses import replace
 from xml.etree import ElementTree as ET
 
-from qoslint.core.findings import Location, Replacement
+from qoslint.core.results.findings import Location, Replacement
 from qoslint.core.span import Position, Span
 from qoslint.reports.check.registry import render_report
 

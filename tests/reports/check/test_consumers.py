@@ -20,8 +20,8 @@ from markdown_it import MarkdownIt
 
 from qoslint.config.plugins import PluginContribution, merge_contributions
 from qoslint.core.escaping import escape_hidden
-from qoslint.core.findings import Finding, Location, Notice, RelatedLocation, Severity
-from qoslint.core.report import ChangeOverview, PodChange, UncomparedInput
+from qoslint.core.results.findings import Finding, Location, Notice, RelatedLocation, Severity
+from qoslint.core.results.report import ChangeOverview, PodChange, UncomparedInput
 from qoslint.core.span import Position, Span
 from qoslint.core.style import Style
 from qoslint.engine.plugin_validation import call_hooks

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from qoslint.core.findings import Finding, Location, Severity
+from qoslint.core.results.findings import Finding, Location, Severity
 from qoslint.core.span import LineIndex, Position, Span
 from qoslint.reports.check.findings import compute_fingerprints, compute_line_hashes
 

@@ -4,8 +4,15 @@ import json
 
 import pytest
 
-from qoslint.core.findings import Finding, Location, Notice, RelatedLocation, Replacement, Severity
-from qoslint.core.report import ContainerScore, Coverage, PodSummary, Report, RuleInfo
+from qoslint.core.results.findings import (
+    Finding,
+    Location,
+    Notice,
+    RelatedLocation,
+    Replacement,
+    Severity,
+)
+from qoslint.core.results.report import ContainerScore, Coverage, PodSummary, Report, RuleInfo
 from qoslint.core.schema import validate_json
 from qoslint.core.span import Position, Span
 from qoslint.reports.check.json import build_report_document

@@ -1,6 +1,6 @@
 import pytest
 
-from qoslint.core.findings import Location
+from qoslint.core.results.findings import Location
 from qoslint.core.span import Position, Span
 from qoslint.reports.check.findings import (
     clip_to_first_line,

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from qoslint.core.findings import Finding, Location, Notice, RelatedLocation, Severity
+from qoslint.core.results.findings import Finding, Location, Notice, RelatedLocation, Severity
 from qoslint.core.schema import validate_json
 from qoslint.core.span import Position, Span
 from qoslint.reports.check import sarif

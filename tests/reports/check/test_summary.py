@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from qoslint.core.findings import Notice, Severity
+from qoslint.core.results.findings import Notice, Severity
 from qoslint.core.style import Style
 from qoslint.reports.check.registry import render_report
 from tests.reports.check.builders import APPLICATION

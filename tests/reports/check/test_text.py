@@ -3,8 +3,8 @@ from dataclasses import replace
 
 import pytest
 
-from qoslint.core.findings import Finding, Location, Severity
-from qoslint.core.report import ContainerScore, PodSummary
+from qoslint.core.results.findings import Finding, Location, Severity
+from qoslint.core.results.report import ContainerScore, PodSummary
 from qoslint.core.span import Position, Span
 from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.reports.check.registry import render_report

@@ -7,7 +7,7 @@ import pytest
 
 import qoslint
 from qoslint.config.rules import load_pages
-from qoslint.core.findings import Severity
+from qoslint.core.results.findings import Severity
 from qoslint.project.plugin_loader import load_builtin_plugins
 from tests.scenarios.checks.builders import (
     AUTOSCALER,

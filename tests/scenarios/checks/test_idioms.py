@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from qoslint.core.findings import Severity
+from qoslint.core.results.findings import Severity
 from tests.builders import build_container, build_object, build_workload
 from tests.scenarios.inputs.builders import chart, dump, flux, list_rules, make_release, sized_pod
 

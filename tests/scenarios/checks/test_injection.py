@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.core.findings import Severity
+from qoslint.core.results.findings import Severity
 from qoslint.core.schema import validate_json
 
 POD = """\

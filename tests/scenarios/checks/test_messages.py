@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from qoslint.cli.main import cli
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 from tests.scenarios.builders import format_with_help
 
 POD = """

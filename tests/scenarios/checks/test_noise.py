@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from qoslint.core.findings import Severity
+from qoslint.core.results.findings import Severity
 from tests.builders import build_object, deployment
 from tests.fixing.builders import autoscaler
 from tests.scenarios.operators.builders import EQUAL, make

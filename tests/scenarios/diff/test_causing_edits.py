@@ -7,7 +7,7 @@ import textwrap
 
 import pytest
 
-from qoslint.gate.files import ChangedFiles
+from qoslint.gate.comparing.files import ChangedFiles
 from tests.places import layouts
 from tests.scenarios.builders import make_limit_range
 

@@ -2,7 +2,7 @@
 
 import json
 
-from qoslint.core.findings import Severity
+from qoslint.core.results.findings import Severity
 from tests.builders import build_object, format_container, format_pod, format_resources
 
 DEPLOYER_URL = "https://git.example/fleet.git"

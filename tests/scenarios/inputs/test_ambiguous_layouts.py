@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from qoslint.core.findings import NoticeKind, Severity
+from qoslint.core.results.findings import NoticeKind, Severity
 from tests.scenarios.inputs.builders import (
     LIMITS,
     PODS,

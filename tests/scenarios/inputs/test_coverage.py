@@ -6,7 +6,7 @@ from collections import Counter
 
 import pytest
 
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 
 POD = """
 apiVersion: v1

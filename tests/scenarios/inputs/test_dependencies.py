@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from qoslint.core.findings import Severity
+from qoslint.core.results.findings import Severity
 from tests.renderers.builders import make_application
 
 pytestmark = pytest.mark.slow

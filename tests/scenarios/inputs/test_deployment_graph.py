@@ -6,8 +6,8 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from qoslint.core.findings import Severity
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.findings import Severity
+from qoslint.core.results.gaps import GapCause
 from qoslint.core.schema import validate_json
 from tests.scenarios.inputs.builders import (
     LIMITS,

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from qoslint.core.findings import Severity
+from qoslint.core.results.findings import Severity
 from tests.builders import deployment
 from tests.scenarios.inputs.builders import REMOTES, app
 

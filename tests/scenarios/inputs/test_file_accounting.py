@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 from qoslint.discovery.plan.accounting import may_be_values
 from qoslint.renderers.parsing import has_setting
 from tests.project import builders

@@ -2,8 +2,8 @@
 
 import pytest
 
-from qoslint.core.findings import NoticeKind, Severity
 from qoslint.core.package_data import find_data_dir
+from qoslint.core.results.findings import NoticeKind, Severity
 from qoslint.core.schema import validate_json
 from qoslint.reports.check.json import build_report_document
 from qoslint.source.document import load_yaml

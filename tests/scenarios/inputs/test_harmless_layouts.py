@@ -4,8 +4,8 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from qoslint.core.findings import Severity
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.findings import Severity
+from qoslint.core.results.gaps import GapCause
 from tests.scenarios.inputs.builders import app, flux, list_rules, sized_pod
 
 pytestmark = pytest.mark.slow

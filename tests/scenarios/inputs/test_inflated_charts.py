@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.core.findings import NoticeKind
+from qoslint.core.results.findings import NoticeKind
 from tests.scenarios.inputs.builders import (
     CHART,
     DEPLOYER_URL,

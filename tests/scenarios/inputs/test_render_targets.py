@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 from tests.builders import format_container, format_workload
 
 CHART = "{apiVersion: v2, name: web, version: 1.0.0}\n"

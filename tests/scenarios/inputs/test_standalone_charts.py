@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 from tests.programs import require_variable
 
 pytestmark = pytest.mark.slow

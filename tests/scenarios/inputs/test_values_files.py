@@ -4,8 +4,8 @@ import pytest
 
 from qoslint.discovery.inference.values_files import ChartMatcher
 from qoslint.rendering.checkout import Checkout
-from qoslint.source.recorder import Recorder
-from qoslint.source.worktree import WorkTree
+from qoslint.source.files.recorder import Recorder
+from qoslint.source.files.worktree import WorkTree
 
 SIZED = "resources: {limits: {memory: 1Gi}}\n"
 DEFAULTS = {

@@ -6,7 +6,7 @@ import pytest
 
 from qoslint.api import load
 from qoslint.cluster.admission.pod_names import PodOwnerIndex, build_pod_owner
-from qoslint.core.gaps import GapCause
+from qoslint.core.results.gaps import GapCause
 from qoslint.reports.html.document import build_explorer_document
 from qoslint.usage.measurements import ClusterMeasurements
 from tests.scenarios.operators.builders import evaluate, get_sizes, make, make_prometheus_operator

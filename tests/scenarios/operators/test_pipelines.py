@@ -2,8 +2,8 @@
 
 import pytest
 
-from qoslint.cluster.assembly.spec import build_kind_filter
 from qoslint.cluster.manifests.main_container import find_main_container
+from qoslint.cluster.spec import build_kind_filter
 from tests.conftest import BUILTIN_PLUGINS
 from tests.scenarios.operators.builders import evaluate, get_sizes, make, make_config_map
 

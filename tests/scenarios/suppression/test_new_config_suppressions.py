@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from qoslint.gate import judging
+from qoslint.gate.judging import severity as judging
 from qoslint.project.check import run_rules
 from tests.scenarios.builders import (
     RULES,

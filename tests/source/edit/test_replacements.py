@@ -2,10 +2,10 @@
 
 import pytest
 
-from qoslint.source import loader
 from qoslint.source.document import Source, parse_documents
 from qoslint.source.edit.changes import DELETE, NewValue
 from qoslint.source.edit.replacements import compute_replacements
+from qoslint.source.syntax import loader
 from tests.source.builders import parse_last_document
 
 MANIFEST = """\

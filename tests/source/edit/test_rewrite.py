@@ -6,7 +6,7 @@ import pytest
 
 from qoslint.core.errors import UsageError
 from qoslint.source.edit.rewrite import FileRewrite, apply_rewrite, prepare_rewrite
-from qoslint.source.worktree import WorkTree
+from qoslint.source.files.worktree import WorkTree
 
 
 @pytest.fixture

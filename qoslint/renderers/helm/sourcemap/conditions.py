@@ -14,7 +14,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from qoslint.core.findings import Location
+from qoslint.core.results.findings import Location
 from qoslint.core.span import (
     FieldPath,
     format_field_path,

@@ -17,7 +17,7 @@ from contextlib import suppress
 from functools import cache
 
 from qoslint.core.fields import as_list, as_mapping
-from qoslint.core.findings import InheritedAmounts
+from qoslint.core.results.findings import InheritedAmounts
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.renderers.helm.resource_settings import is_priority_key, is_resources_key
 from qoslint.renderers.helm.sourcemap import sentinels
@@ -31,8 +31,8 @@ from qoslint.source.document import (
     parse_if_text,
     parse_valid_documents,
 )
-from qoslint.source.loader import YamlError
-from qoslint.source.stream import split_documents
+from qoslint.source.syntax.loader import YamlError
+from qoslint.source.syntax.stream import split_documents
 
 _IDENTITY_FIELDS = ("apiVersion", "kind", "name", "namespace")
 """The fields by which objects and list items are matched, which are located in the template."""

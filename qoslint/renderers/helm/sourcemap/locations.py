@@ -11,7 +11,7 @@ from itertools import islice
 from pathlib import Path
 from typing import NamedTuple
 
-from qoslint.core.findings import FieldPart, Location
+from qoslint.core.results.findings import FieldPart, Location
 from qoslint.core.span import FILE_START, FieldPath, format_field_path, get_at_path, walk_fields
 from qoslint.renderers.helm.resource_settings import RESOURCE_SECTIONS, is_resources_key
 from qoslint.renderers.helm.scopes import iter_own_charts
@@ -30,7 +30,7 @@ from qoslint.renderers.helm.sourcemap.trials import TrialTask
 from qoslint.renderers.helm.sourcemap.value_keys import locate_values_key
 from qoslint.renderers.records import HelmRenderer
 from qoslint.source.document import Document, LocationQuery
-from qoslint.source.remote import is_mounted
+from qoslint.source.files.remote import is_mounted
 
 _MAX_CONDITIONS = 10  # Each takes a render.
 

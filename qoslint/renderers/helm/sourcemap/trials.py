@@ -10,7 +10,7 @@ from collections.abc import Generator, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple, TypeAlias, TypeVar
 
-from qoslint.core.process import DEFAULT_LIMITS
+from qoslint.core.system.process import DEFAULT_LIMITS
 from qoslint.renderers.helm.preparation import PreparedChart
 from qoslint.renderers.helm.renderers import HelmRequest, HelmResponse, build_helm_request
 from qoslint.renderers.helm.rendering import get_runner

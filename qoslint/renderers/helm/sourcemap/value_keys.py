@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from qoslint.core.findings import FieldPart, Location
+from qoslint.core.results.findings import FieldPart, Location
 from qoslint.core.span import (
     FILE_START,
     FieldPath,
@@ -22,8 +22,8 @@ from qoslint.renderers.helm.values import parse_parameter_path, split_layers
 from qoslint.renderers.records import HelmParameter, ValuesLayer
 from qoslint.source.document import load_yaml_cached, parse_if_text
 from qoslint.source.embedded import find_block
-from qoslint.source.loader import YamlError
 from qoslint.source.locations import locate_in_text
+from qoslint.source.syntax.loader import YamlError
 
 
 class _Highlight(NamedTuple):

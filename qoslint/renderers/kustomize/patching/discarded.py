@@ -15,7 +15,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from qoslint.core.fields import as_list, as_mapping
-from qoslint.core.findings import LossKind, LostValues
+from qoslint.core.results.findings import LossKind, LostValues
 from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.renderers.kustomize.patching.dropped import iter_applied_writes, locate_patch_field

@@ -17,7 +17,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from qoslint.core.errors import format_suggestion_sentence
 from qoslint.core.fields import as_list, get_field, get_str
-from qoslint.core.findings import FieldPart
+from qoslint.core.results.findings import FieldPart
 from qoslint.core.span import FieldPath, FileLine
 from qoslint.core.text import truncate
 from qoslint.renderers.kustomize.patching.markers import Patch

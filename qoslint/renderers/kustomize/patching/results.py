@@ -23,7 +23,7 @@ from qoslint.renderers.kustomize.patching.writes import build_setting, iter_all_
 from qoslint.renderers.records import DroppedSettings, PatchResult, PatchSetting
 from qoslint.source.document import try_load_yaml
 from qoslint.source.embedded import StringReader
-from qoslint.source.remote import is_mounted
+from qoslint.source.files.remote import is_mounted
 
 _MAX_TRIPWIRE_BUILDS = 10
 

@@ -21,7 +21,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from functools import cache
 from typing import NamedTuple, TypeAlias
 
-from qoslint.core.findings import EditValue, FieldPart
+from qoslint.core.results.findings import EditValue, FieldPart
 from qoslint.core.span import FieldPath, LineIndex, Span, get_at_path
 from qoslint.renderers.kustomize import documents as kustomize_documents
 from qoslint.renderers.kustomize.sourcemap.leaves import InputDocument, InputLeaf, get_last_key

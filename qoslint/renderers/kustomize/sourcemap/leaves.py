@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from qoslint.core.fields import get_str
-from qoslint.core.findings import FieldPart, Location
+from qoslint.core.results.findings import FieldPart, Location
 from qoslint.core.span import FieldPath, Position, Span, get_at_path
 from qoslint.renderers.kustomize.documents import read_checkout_file
 from qoslint.renderers.kustomize.inputs import BuildInputs
@@ -20,7 +20,7 @@ from qoslint.renderers.kustomize.kustomization import InputRole
 from qoslint.source.document import Document, Source, parse_valid_documents
 from qoslint.source.embedded import StringReader, build_string_path
 from qoslint.source.locations import locate_field
-from qoslint.source.scalars import resolve_plain_scalar
+from qoslint.source.syntax.scalars import resolve_plain_scalar
 
 ADDITIONS_FILE = ""
 """Placeholder file name for the additions of a GitOps controller."""

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from qoslint.core.process import DEFAULT_LIMITS
+from qoslint.core.system.process import DEFAULT_LIMITS
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.kustomize.build import run_build
 from qoslint.renderers.kustomize.documents import (

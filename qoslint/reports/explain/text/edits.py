@@ -7,7 +7,7 @@ from operator import itemgetter
 from typing import NamedTuple
 
 from qoslint.cluster.admission.wording import format_size
-from qoslint.cluster.assembly.names import get_shown_name
+from qoslint.cluster.names import get_shown_name
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_with_and
 from qoslint.k8s.api.pod import CPU

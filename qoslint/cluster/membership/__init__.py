@@ -1,0 +1,1 @@
+"""Which objects belong to each cluster or variant."""

@@ -1,0 +1,1 @@
+"""What a check finds: findings, gaps, doubts, verdicts and the report."""

@@ -1,0 +1,1 @@
+"""Child processes, their confinement, temporary directories and the cache on disk."""

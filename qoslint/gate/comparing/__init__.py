@@ -1,0 +1,1 @@
+"""What differs between the revisions: files, failures, gaps, settings and versions."""

@@ -1,0 +1,1 @@
+"""What the author reads: the causing edit, the way out, and new suppressions."""

@@ -1,0 +1,1 @@
+"""Whether each finding is new, and which severity the base gives it."""

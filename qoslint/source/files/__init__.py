@@ -1,0 +1,1 @@
+"""Confined and recorded access to the files of a work tree."""

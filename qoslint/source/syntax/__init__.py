@@ -1,0 +1,1 @@
+"""YAML and JSON as text: streams, scalars, nodes and comments."""

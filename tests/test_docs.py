@@ -147,6 +147,16 @@ def test_session_shows_real_output(page, block, examples, monkeypatch, time_mach
         assert block == transcript
 
 
+def test_getting_started_prints_the_file_that_its_steps_produce(examples, monkeypatch):
+    page = (ROOT / "docs/index.md").read_text("utf-8")
+    [printed] = re.findall(r'(?ms)^```yaml title="\.qoslint\.yaml"\n(.*?)^```', page)
+    monkeypatch.chdir("examples/start")
+    run_session("$ git init -q\n$ qoslint init --write\n", monkeypatch)
+    written = Path(".qoslint.yaml").read_text("utf-8")
+    without_workers = re.sub(r"  - name: workers.*\n(?:    .*\n)+", "", written)
+    assert printed == without_workers.replace("envs/prod\n", "envs/prod\n      - envs/workers\n")
+
+
 def test_an_old_example_snapshot_only_adds_a_notice(examples, tmp_path, monkeypatch, time_machine):
     time_machine.move_to(SNAPSHOT_TIME + datetime.timedelta(days=365))
     guide = (ROOT / "docs/guides/right-sizing.md").read_text("utf-8")

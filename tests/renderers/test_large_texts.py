@@ -9,7 +9,7 @@ from qoslint.renderers import parsing
 from qoslint.renderers.helm.sourcemap import template_lines
 from qoslint.renderers.kustomize import documents
 from qoslint.renderers.kustomize.patching import markers
-from qoslint.source import secret_lines
+from qoslint.source.masking import secret_lines
 
 # The engine skips ahead to a literal, and a lookahead for a set costs one comparison. Python does
 # not count the steps of a search, so the test reads the start of the pattern instead.

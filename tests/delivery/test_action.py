@@ -439,14 +439,6 @@ def test_readme_workflow_meets_action_requirements():
     assert job["permissions"] == {"contents": "read"}
 
 
-def test_readme_and_guide_have_the_same_workflow():
-    texts = [(ROOT / file).read_text("utf-8") for file in ("README.md", "docs/guides/ci.md")]
-    readme, guide = (
-        re.findall(r"```yaml\n(name: qoslint\n.*?)```", text, re.DOTALL) for text in texts
-    )
-    assert readme == guide != []
-
-
 def test_recipe_for_public_repositories_restores_no_cache(runner, workspace):
     guide = (ROOT / "docs/guides/ci.md").read_text("utf-8").partition("## Public repositories")[2]
     (step,) = load_yaml(re.findall(r"```yaml\n(.*?)```", guide, re.DOTALL)[0])

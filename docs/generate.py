@@ -40,23 +40,50 @@ RULES = tuple(load_pages(load_builtin_plugins().rule_packs))
 SCHEMAS = {file.name: json.loads(file.read_bytes()) for file in ROOT.glob("schemas/*.json")}
 
 
+_HELP_OPTIONS = ("-h", "--help")
+
+
 def _describe_commands() -> Iterator[str]:
+    """Print the help of each command, without the options that an earlier command describes."""
     yield "# Command line"
     root = click.Context(cli, info_name="qoslint", terminal_width=88, **cli.context_settings)
     yield f"\n```text\n{cli.get_help(root)}\n```"
+    yield "\nAfter a command, `-h` shows its everyday options, and `--help` shows all of them."
     first_command: dict[str, str] = {}
     for name in cli.list_commands(root):
         command = cli.get_command(root, name)
         own, shared = [], defaultdict(list)
         for section in command.get_help(click.Context(command, root, name)).split("\n\n"):
-            title = re.match(r"(?!Options)(\w[\w ]*):\n", section)
-            if title and (first := first_command.setdefault(section, name)) != name:
-                shared[first].append(f"*{title[1]}*")
-            else:
+            title = re.match(r"(\w[\w ]*):\n", section)
+            if not title:
                 own.append(section)
+                continue
+            if section in first_command:
+                shared[first_command[section]].append(f"the *{title[1]}* options")
+                continue
+            options, entries = list(_split_options(section)), []
+            for option, entry in options:
+                # The same entry is wrapped differently beside other options.
+                first = first_command.setdefault("".join(entry.split()), name)
+                if first == name:
+                    entries.append(entry)
+                else:
+                    shared[first].append(f"`{option}`")
+            if entries:
+                own.append(title[0] + "\n".join(entries))
+            if title[1] != "Options" and len(entries) == len(options):
+                first_command[section] = name  # It is printed whole, so its title can stand for it.
         yield f"\n## {name}\n\n```text\n" + "\n\n".join(own) + "\n```"
-        for first, titles in shared.items():
-            yield f"\nAlso accepts the {join_with_and(titles)} options of [`{first}`](#{first})."
+        for first, names in shared.items():
+            yield f"\nFrom [`{first}`](#{first}), it also takes {join_with_and(names)}."
+
+
+def _split_options(section: str) -> Iterator[tuple[str, str]]:
+    """Yield the name and the lines of each option in a section of a command's help."""
+    for entry in re.split(r"\n(?=  -)", section)[1:]:
+        option = re.match(r"  (?:-\w, )?([\w-]+)", entry)[1]
+        if option not in _HELP_OPTIONS:
+            yield option, entry
 
 
 def _describe_configuration() -> Iterator[str]:
@@ -65,7 +92,10 @@ def _describe_configuration() -> Iterator[str]:
         file = f"{name}.schema.json"
         yield f"\n## {SCHEMAS[file]['title']}\n\n{SCHEMAS[file]['description']}\n"
         yield "| Key | Type | Description |\n| --- | --- | --- |"
-        yield from _describe_keys(SCHEMAS[file], file, "")
+        rows = _list_keys(SCHEMAS[file], file, "", {})
+        for cells, group in itertools.groupby(rows, key=lambda row: row[1]):
+            names = ", ".join(f"`{key}`" for key, _ in group)
+            yield f"| {names} | {cells} |"
 
 
 def _resolve_ref(schema: dict, file: str) -> tuple[dict, str]:
@@ -80,21 +110,28 @@ def _resolve_ref(schema: dict, file: str) -> tuple[dict, str]:
     return target | {key: value for key, value in schema.items() if key != "$ref"}, file
 
 
-def _describe_keys(schema: dict, file: str, path: str) -> Iterator[str]:
+def _list_keys(
+    schema: dict, file: str, path: str, first_path: dict[str, str]
+) -> Iterator[tuple[str, str]]:
+    """Yield each key with its other cells. `first_path` says where subkeys are already listed."""
     schema, file = _resolve_ref(schema, file)
     for keyword, suffix in (("items", "[]"), ("additionalProperties", ".*")):
         if isinstance(schema.get(keyword), dict):
-            yield from _describe_keys(schema[keyword], file, path + suffix)
+            yield from _list_keys(schema[keyword], file, path + suffix, first_path)
     for key, value in schema.get("properties", {}).items():
         value, source = _resolve_ref(value, file)
         name = f"{path}.{key}".lstrip(".")
+        subkeys = value.get("items", value).get("properties")
+        first = first_path.setdefault(json.dumps(subkeys), name) if subkeys else name
         if "description" in value:
             types = [f"`{choice}`" for choice in value.get("enum", ())] or value.get("type", "")
             types = types if isinstance(types, str) else ", ".join(types)
             default = f" Default: `{json.dumps(value['default'])}`." if "default" in value else ""
-            yield f"| `{name}` | {types} | {_escape(value['description'])}{default} |"
-        if (file, name) != ("config.schema.json", "kinds"):  # It has its own section.
-            yield from _describe_keys(value, source, name)
+            same = f" It has the keys of `{first}`." if first != name else ""
+            yield name, f"{types} | {_escape(value['description'])}{default}{same}"
+        has_own_section = (file, name) == ("config.schema.json", "kinds")
+        if first == name and not has_own_section:
+            yield from _list_keys(value, source, name, first_path)
 
 
 def _escape(text: str) -> str:
@@ -120,15 +157,18 @@ RULE_TOPICS = {
 
 def _describe_rules() -> Iterator[str]:
     yield "# Rules\n\nTo read about a rule in the terminal, run `qoslint explain CODE`."
+    yield "A rule is on by default, unless it is marked as pedantic or opt-in."
+    yield "To turn such a rule on, [select it](../guides/configuration.md#select-rules)."
     by_code = {rule.code: rule for rule in RULES}
     sections = {"Common mistakes": [by_code.pop(f"QOS{number}") for number in COMMON_MISTAKES]}
     for digit, topic in RULE_TOPICS.items():
         sections[topic] = [rule for code, rule in by_code.items() if code[3] == digit]
     for topic, rules in sections.items():
-        yield f"\n## {topic}\n\n| Rule | Summary | Severity | Preset |\n| --- | --- | --- | --- |"
+        yield f"\n## {topic}\n\n| Rule | Summary | Severity |\n| --- | --- | --- |"
         for rule in rules:
             link = f"[{rule.code} {rule.name}](../../rules/{rule.file})"
-            yield f"| {link} | {_escape(rule.summary)} | {rule.severity} | {rule.preset} |"
+            preset = "" if rule.preset == "default" else f" ({rule.preset})"
+            yield f"| {link} | {_escape(rule.summary)} | {rule.severity}{preset} |"
 
 
 def _format_rule_page(rule: RulePage) -> str:
@@ -174,9 +214,12 @@ _PUBLIC_MEMBERS = {
 """What a plugin or script needs of the types that also serve qoslint itself."""
 
 
+_API_MARKER = "<!-- The rest of this page is generated by docs/generate.py. Do not edit it. -->"
+
+
 def _describe_api() -> Iterator[str]:
-    yield "# Python API\n\nThe [Python guide](../guides/python.md) has examples."
-    yield _STABILITY
+    yield f"\n## Options\n\n```python\n{inspect.getsource(qoslint.Options)}```"
+    yield "\n## Functions and methods"
     methods = (value for name, value in vars(qoslint.Project).items() if not name.startswith("_"))
     for function in filter(inspect.isfunction, (qoslint.load, qoslint.compare, *methods)):
         header = re.match(r".*?:\n", inspect.getsource(function), re.DOTALL)[0]
@@ -185,7 +228,7 @@ def _describe_api() -> Iterator[str]:
         text = inspect.getdoc(function)
         docstring = textwrap.indent(f'"""{text}\n"""' if "\n" in text else f'"""{text}"""', indent)
         source = textwrap.dedent(header + docstring)
-        yield f"\n## qoslint.{function.__qualname__}\n\n```python\n{source}\n```"
+        yield f"\n### qoslint.{function.__qualname__}\n\n```python\n{source}\n```"
 
 
 def _describe_plugin_api() -> Iterator[str]:
@@ -193,7 +236,7 @@ def _describe_plugin_api() -> Iterator[str]:
     yield "# Plugin API\n\nThe [custom rules guide](../guides/custom-rules.md) has examples."
     yield _STABILITY
     pending = [(plugin.__name__, name) for name in plugin.__all__]
-    seen, others = set(), []
+    seen, others, indirect = set(), [], []
     for module, name in pending:
         module, node, text = _find_definition(module, name)
         if node is None or name in seen:
@@ -209,12 +252,15 @@ def _describe_plugin_api() -> Iterator[str]:
         if not is_class:
             others += members
             continue
-        yield f"\n## {name}\n\n{text}"
-        if name not in plugin.__all__:
-            yield "\nOnly reached through the members of other types."
-        yield from _tabulate(members)
+        if name in plugin.__all__:
+            yield f"\n## {name}\n\n{text}"
+            yield from _describe_members(members)
+        else:
+            indirect += [f"\n### {name}\n\n{text}", *_describe_members(members)]
     yield "\n## Functions, constants and aliases"
     yield from _tabulate(others)
+    yield "\n## Other types\n\nThese types are only reached through the members of other types."
+    yield from indirect
 
 
 def _find_definition(module: str, name: str) -> tuple[str, ast.stmt | None, str]:
@@ -259,6 +305,19 @@ def _format_type(node: ast.stmt) -> str:
     return node.value.value if is_quoted_alias else ast.unparse(node.value)
 
 
+def _describe_members(members: list[tuple[ast.stmt, str]]) -> Iterator[str]:
+    """List the members without a description as code, and the others in a table."""
+    plain = []
+    for node, text in members:
+        if not text:
+            separator = " = " if isinstance(node, ast.Assign) else ": "
+            plain.append(_get_name(node) + separator + _format_type(node))
+    if plain:
+        yield "\n```python\n" + "\n".join(plain) + "\n```"
+    if described := [(node, text) for node, text in members if text]:
+        yield from _tabulate(described)
+
+
 def _tabulate(members: list[tuple[ast.stmt, str]]) -> Iterator[str]:
     yield "\n| Name | Type or value | Description |\n| --- | --- | --- |"
     for node, text in members:
@@ -279,11 +338,13 @@ def generate_pages() -> Iterator[tuple[Path, str]]:
         "cli": _describe_commands,
         "configuration": _describe_configuration,
         "rules": _describe_rules,
-        "api": _describe_api,
         "plugin-api": _describe_plugin_api,
     }.items():
         lines = (*describe(), "\n<!-- Generated by docs/generate.py. Do not edit. -->\n")
         yield ROOT / f"docs/reference/{name}.md", "\n".join(lines)
+    guide = ROOT / "docs/guides/python.md"
+    introduction = guide.read_text("utf-8").partition(_API_MARKER)[0]
+    yield guide, "\n".join((introduction + _API_MARKER, *_describe_api(), ""))
     yield from _copy_repository_address()
 
 

@@ -1,4 +1,4 @@
-"""The recipes of the guide for editors, one of them in a real Neovim."""
+"""The recipes for editors in the guide to `check`, one of them in a real Neovim."""
 
 import json
 import os
@@ -13,7 +13,7 @@ from click.testing import CliRunner
 from qoslint.cli.main import cli
 from tests.programs import require_program
 
-GUIDE = (Path(__file__).parents[2] / "docs/guides/editors.md").read_text("utf-8")
+GUIDE = (Path(__file__).parents[2] / "docs/guides/check.md").read_text("utf-8")
 PODS = """\
 apiVersion: v1
 kind: Pod

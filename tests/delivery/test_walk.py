@@ -1,4 +1,4 @@
-"""A new user follows "Getting started" and then "Protect a database", in one repository.
+"""A new user follows "Getting started" and then "Protect a pod from eviction", in one repository.
 
 The commands and settings come from qoslint's output, or else from the guides.
 """
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 
 DOCS = Path(__file__).parents[2] / "docs"
 START = (DOCS / "index.md").read_text("utf-8")
-PROTECT = (DOCS / "guides/protect.md").read_text("utf-8")
+PROTECT = (DOCS / "guides/explain.md").read_text("utf-8")
 WORKLOAD = """
     apiVersion: apps/v1
     kind: %(kind)s
@@ -163,7 +163,7 @@ def get_started(clone, shell):
 def protect_database(clone, shell):
     config, values = clone.directory / ".qoslint.yaml", clone.directory / "chart/values-prod.yaml"
     append(config, find(r"^(nodes: .*)$", PROTECT))
-    ranking = shell(find(r"^\$ (qoslint rank)$", PROTECT))
+    ranking = shell(find(r"`(qoslint rank)`", PROTECT))
     assert "migrate" not in ranking
     database = find(r"(finance/books-postgres)", ranking)
 

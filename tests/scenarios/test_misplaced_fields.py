@@ -373,3 +373,11 @@ def test_setting_inside_a_field_with_keys_of_its_own_is_reported(repository, tex
 )
 def test_keys_that_belong_to_a_volume_are_not_reported(repository, source):
     assert find(repository, format_volume(source)) == []
+
+
+def test_pod_under_a_key_such_as_csi_has_no_misplaced_field(repository):
+    kind = "{groups: [example.com], kinds: [Storage], pods: [{spec: spec.csi.template.spec}]}"
+    spec = f"{{{CLASS}, containers: [{{name: a, image: a, {SIZE}}}]}}"
+    head = "apiVersion: example.com/v1\nkind: Storage\nmetadata: {name: a}\n"
+    repository.write({".qoslint.yaml": f"kinds: [{kind}]\n"})
+    assert not find(repository, f"{head}spec: {{csi: {{template: {{spec: {spec}}}}}}}\n")

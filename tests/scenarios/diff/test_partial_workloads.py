@@ -45,6 +45,11 @@ def test_partial_workload_warns_that_it_needs_an_existing_one(history):
         pytest.param({}, PARTIAL + "  selector: {matchLabels: {app: web}}\n", id="selector"),
         pytest.param({}, PARTIAL + "    containers: [{name: a, image: a}]\n", id="containers"),
         pytest.param({}, PARTIAL + "    spec: {priorityClassName: high}\n", id="class"),
+        pytest.param(
+            {}, PARTIAL + "    spec: {initContainers: [{name: a, resources: {}}]}\n", id="size"
+        ),
+        pytest.param({}, PARTIAL.replace("name: web, ", ""), id="no name"),
+        pytest.param({}, WHOLE.replace("\nspec:", "\n---\nspec:"), id="stray separator"),
         pytest.param({}, PARTIAL.replace("apps/", "batch/").replace("Deployment", "Job"), id="Job"),
         pytest.param(
             {},

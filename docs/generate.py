@@ -313,7 +313,7 @@ def _describe_members(members: list[tuple[ast.stmt, str]]) -> Iterator[str]:
             separator = " = " if isinstance(node, ast.Assign) else ": "
             plain.append(_get_name(node) + separator + _format_type(node))
     if plain:
-        yield "\n```python\n" + "\n".join(plain) + "\n```"
+        yield "\n```text\n" + "\n".join(plain) + "\n```"
     if described := [(node, text) for node, text in members if text]:
         yield from _tabulate(described)
 

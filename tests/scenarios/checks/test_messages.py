@@ -97,6 +97,20 @@ def test_nested_block_gets_advice_about_indentation(repository, text, advice):
     assert advice in message
 
 
+@pytest.mark.parametrize("key", ["Memory", "memroy", "gpu", "ephemeral_storage", "Hugepages-2Mi"])
+def test_invalid_quantity_of_a_misspelled_resource_is_quoted(repository, key):
+    text = POD.format(resources=f"{{limits: {{{key}: lots}}}}")
+    (message,) = collect_messages(repository, text, "QOS702")
+    assert '"lots", which is not a valid quantity' in message
+
+
+def test_value_of_a_key_that_only_starts_like_a_resource_is_not_quoted(repository):
+    text = POD.format(resources="{limits: {memoryToken: made-up}}")
+    (message,) = collect_messages(repository, text, "QOS702")
+    assert "`memoryToken` is indented under `limits`" in message
+    assert "made-up" not in message
+
+
 @pytest.mark.parametrize(
     ("quantity", "expected"),
     [

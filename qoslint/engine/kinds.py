@@ -100,7 +100,7 @@ def _has_prioritized_job(_: Config, summary: TargetSummary) -> bool:
 
 DOCUMENT_CHECK = CheckKind(
     "check_document",
-    "InvalidDocument",
+    "InvalidDocument | LostWorkloads",
     subjects.collect_documents,
     filter=Filter.NOTHING,
     has_distinct_causes=True,

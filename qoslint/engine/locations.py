@@ -49,7 +49,7 @@ def find_comment_anchors(
         if item.location.file in commented:
             anchors[item].append((item.location.file, item.location.span.start.line))
         owner = item.ref.object
-        document = documents[owner.source, owner.document]
+        document = documents.get((owner.source, owner.document))
         if isinstance(document, Document) and document.source.rendered is not None:
             rendered[document].append(item)
     for document, document_items in rendered.items():

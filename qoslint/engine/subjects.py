@@ -30,7 +30,7 @@ from qoslint.cluster.manifests.workloads import Workload
 from qoslint.cluster.membership.assignment import ClusterRouter
 from qoslint.config.loader import Config
 from qoslint.core.grouping import group_by
-from qoslint.core.results.findings import FieldRef, Location, ObjectId
+from qoslint.core.results.findings import FieldRef, Location, LostWorkloads, ObjectId
 from qoslint.core.results.gaps import Gap
 from qoslint.core.span import FieldPath
 from qoslint.discovery.result import (
@@ -94,6 +94,7 @@ class ChangeInput(NamedTuple):
     changes: Sequence[ChangeSet] = ()
     workloads: Sequence[WorkloadChange] = ()
     losses: Iterable[CoverageLoss] = ()
+    lost_workloads: Iterable[LostWorkloads] = ()
     references: Iterable[BrokenReference] = ()
     upgrades: Iterable[Upgrade] = ()
     orphaned_patches: Iterable[PatchUse] = ()
@@ -123,7 +124,7 @@ class CheckInput:
     chart_defaults: Sequence[Document]
     """The values.yaml files of the selected charts in the repository."""
     invalid: Iterable[tuple[InvalidDocument, Sequence[str]]]
-    """Each invalid document, with the names of its clusters if they are known."""
+    """Each invalid document, with the names of its clusters, or "" if they are not known."""
     unread_values: Iterable[UnreadValue]
     repeated_keys: Iterable[DiscardingKey]
     patches: PatchAudit
@@ -277,13 +278,14 @@ def collect_nodes(run: CheckInput) -> Iterator[CheckSubject]:
 
 
 def collect_documents(run: CheckInput) -> Iterator[CheckSubject]:
-    """Yield each document that failed to parse or render."""
+    """Yield each document that failed to parse or render, and each file that loses workloads."""
     for document, clusters in run.invalid:
         rendered = document.source.rendered
         label = rendered.target if rendered else document.source.path
-        yield CheckSubject(
-            document, tuple(AffectedObject(label, name) for name in clusters or [""])
-        )
+        yield CheckSubject(document, tuple(AffectedObject(label, name) for name in clusters))
+    for lost in run.change.lost_workloads:
+        affected = tuple(AffectedObject(lost.location.file, name) for name in lost.clusters)
+        yield CheckSubject(lost, affected, lost.location)
 
 
 def collect_unread_values(run: CheckInput) -> Iterator[CheckSubject]:

@@ -168,7 +168,7 @@ def _report_change(
     """Narrow the head's report to the change. It has one finding for each cause, in that order."""
     base, head = compared.base, compared.head
     findings = add_way_out(finish_findings(causes, head), causes, head)
-    gaps = select_change_gaps(base, head, compared.losses)
+    gaps = select_change_gaps(base, head, compared.losses, compared.lost_workloads)
     gaps += select_gaps(run.remarks)
     gaps += list(iter_lowered_errors(findings, gaps))
     report = replace(

@@ -9,9 +9,9 @@ from enum import Enum, IntEnum, StrEnum, auto
 from typing import NamedTuple, TypeAlias
 
 from qoslint.core.results.doubts import Doubts
-from qoslint.core.results.gaps import Gap, GapKey
+from qoslint.core.results.gaps import MISSING_SEPARATOR, Gap, GapKey, LostObject
 from qoslint.core.span import FieldPath, Span, format_field_path
-from qoslint.core.text import join_with_and
+from qoslint.core.text import join_truncated, join_with_and
 
 SourceTextLookup: TypeAlias = Callable[[str], str | None]
 """A function from a reported file to its text, or None if it is unavailable."""
@@ -27,6 +27,10 @@ class Severity(IntEnum):
     def __str__(self) -> str:
         """Return the lowercase name, such as `error`."""
         return self.name.lower()
+
+
+WHOLE_FILE = -1
+"""The `ObjectId.document` of a problem that concerns a file, and none of its documents."""
 
 
 class ObjectId(NamedTuple):
@@ -148,6 +152,24 @@ class LossKind(Enum):
     """The container gets its value from elsewhere, as when another file is selected."""
 
 
+@dataclass(frozen=True, slots=True)
+class LostWorkloads:
+    """The workloads that a change loses in one manifest or template, because it lacks a `---`."""
+
+    objects: Sequence[LostObject]
+    gap: GapKey
+    location: Location
+    line: int | None
+    """The line above which the `---` belongs. A template may show no such place."""
+    clusters: Sequence[str]
+
+    @property
+    def message(self) -> str:
+        """What happens, for the finding and for the file's gap."""
+        names = join_truncated([f"{obj.kind} {obj.name}" for obj in self.objects]) or "a workload"
+        return f"{MISSING_SEPARATOR}, so only the last is applied. This loses {names}"
+
+
 class LostValues(NamedTuple):
     """The settings that a problem is about, which Git has but their container does not get."""
 
@@ -223,6 +245,8 @@ class BuiltinProblem(Problem):
     """A detail with `OBJECT` for another finding, if that one names the cause of this problem."""
     move: MoveSentence | None = None
     """How the change moves the workload in the eviction order. Its cause takes this over."""
+    may_be_deliberate: bool = False
+    """Whether the report says how to suppress it, as it does for a lost setting."""
     explains_nothing: bool = False
     """Whether it hides no other finding, even one that its rule `explains`."""
     is_fixed_elsewhere: bool = False

@@ -309,8 +309,6 @@ class GapCause(StrEnum):
 
 MISSING_SEPARATOR = "Objects have no `---` between them"
 """How the error for a change or a pipe starts."""
-SEPARATOR_CAUSES = (GapCause.JOINED, GapCause.JOINED_OUTPUT)
-"""The causes for a missing `---`, in a manifest and in the output of a template or command."""
 
 _DESCRIPTIONS: Mapping[GapCause, str] = {
     GapCause.REMOTE: "remote source, not downloaded",

@@ -234,7 +234,7 @@ def _matches_object_pattern(pattern: str, name: str) -> bool:
 
 def _find_container_name(ref: FieldRef, documents: DocumentIndex) -> object:
     path = find_container_path(ref.path)
-    document = documents[ref.object.source, ref.object.document]
+    document = documents.get((ref.object.source, ref.object.document))
     if path is None or not isinstance(document, Document):
         return None
     return get_at_path(document.data, (*ref.object.root, *path, "name"))

@@ -11,7 +11,7 @@ from qoslint.api import Paths, list_paths
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.config.overrides import Options
-from qoslint.core.results.findings import FieldRef, Location, LossKind, Notice
+from qoslint.core.results.findings import FieldRef, Location, LossKind, LostWorkloads, Notice
 from qoslint.core.results.report import ChangeOverview, Coverage
 from qoslint.core.run_cache import clear_run_caches
 from qoslint.core.span import get_line_span
@@ -41,6 +41,7 @@ from qoslint.gate.comparing.gaps import (
 )
 from qoslint.gate.comparing.history import BaseEvidence, add_failure_history
 from qoslint.gate.comparing.lost_settings import find_lost_settings
+from qoslint.gate.comparing.lost_workloads import iter_lost_workloads
 from qoslint.gate.comparing.submodules import report_changed_submodules
 from qoslint.gate.comparing.upgrades import (
     UpgradedTarget,
@@ -92,6 +93,11 @@ class ComparedRevisions:
     def losses(self) -> list[CoverageLoss]:
         """The selected objects that still exist, but are no longer checked or deployed."""
         return list(select_coverage_losses(self.base, self.head))
+
+    @cached_property
+    def lost_workloads(self) -> list[LostWorkloads]:
+        """The workloads that are gone because a `---` is missing, by file."""
+        return list(iter_lost_workloads(self.base, self.head, self.files))
 
     def build_diff(self) -> DiffDocument:
         """Return the document of `qoslint diff`."""
@@ -146,6 +152,7 @@ class ComparedRevisions:
             changes=[change_set],
             workloads=changes,
             losses=self.losses,
+            lost_workloads=self.lost_workloads,
             references=self._iter_broken_references(),
             upgrades=self.upgrades,
             orphaned_patches=self.orphaned_patches,

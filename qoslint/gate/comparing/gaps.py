@@ -10,7 +10,14 @@ from itertools import chain
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.manifests.objects import KubeObject, iter_objects
 from qoslint.cluster.names import get_shown_name
-from qoslint.core.results.findings import FieldPart, Location, Notice, NoticeKind, select_notices
+from qoslint.core.results.findings import (
+    FieldPart,
+    Location,
+    LostWorkloads,
+    Notice,
+    NoticeKind,
+    select_notices,
+)
 from qoslint.core.results.gaps import Gap, GapCause
 from qoslint.core.results.report import UncomparedInput
 from qoslint.core.span import FILE_START
@@ -34,14 +41,20 @@ _CONTEXT_CAUSES = (
 
 
 def select_change_gaps(
-    base: ProjectState, head: ProjectState, losses: Iterable[CoverageLoss]
+    base: ProjectState,
+    head: ProjectState,
+    losses: Iterable[CoverageLoss],
+    lost_workloads: Iterable[LostWorkloads],
 ) -> list[Gap]:
     """Return the gaps that a change adds or edits, or that may hide context of what it affects."""
     # Each old gap excuses one gap at the head, so a second copy is new.
     known = Counter(gap.identity for gap in _iter_gaps(base))
+    harmful = {lost.gap: lost for lost in lost_workloads}
     gaps = []
     for gap in _iter_gaps(head):
         known[gap.identity] -= 1
+        if gap.cause is GapCause.JOINED and (lost := harmful.get((gap.cause, gap.subject))):
+            gap = replace(gap, line=lost.line, message=lost.message, is_broken=True)
         if known[gap.identity] < 0 or _is_context(gap, head):
             gaps.append(gap)
     for loss in losses:

@@ -22,7 +22,6 @@ from qoslint.engine.kinds import DOCUMENT_CHECK
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparing.broken_files import add_broken_files
 from qoslint.gate.comparing.files import ChangedFiles
-from qoslint.gate.comparing.lost_workloads import add_lost_workloads
 from qoslint.project.error_evidence import find_subject_document
 from qoslint.project.selection.types import TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
@@ -41,7 +40,6 @@ def add_failure_history(
 ) -> ProjectState:
     """Return `head` with the history of each failure, and the failures that it no longer waives."""
     head = add_broken_files(base, head, files)
-    head = add_lost_workloads(base, head, files)
     evidence = BaseEvidence(base, head, files)
     invalid = [evidence.complete_failure(failure) for failure in head.discovery.invalid]
     reported = {

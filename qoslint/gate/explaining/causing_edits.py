@@ -25,6 +25,7 @@ from typing import NamedTuple
 
 from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import (
+    WHOLE_FILE,
     CausingEdit,
     FieldPart,
     FieldRef,
@@ -41,7 +42,6 @@ from qoslint.engine.kinds import Extent
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparing.comparison import ComparedRevisions, locate_in_revision
 from qoslint.gate.comparing.files import LineEdit, split_words
-from qoslint.gate.comparing.lost_workloads import is_lost_workload
 from qoslint.gitops.flux.variable_uses import list_variable_names
 from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.project.selection.types import TargetName, name_target
@@ -272,14 +272,15 @@ class EditFinder:
                     targets.append(name_target(document))
                     is_failure |= isinstance(document, InvalidDocument)
                     words.update(self._iter_missing_keys(document))
+                elif obj.document == WHOLE_FILE:  # A value may change what a template prints.
+                    targets += self._iter_readers(obj.source)
+                    is_failure = True
             for _, before in self._references.get(violation.ref, ()):
                 words |= split_words(before.name) | {before.name.rpartition("/")[2]}
                 if before.provider:
                     files.append(before.provider.file)
                     targets += self._base_names.get(before.provider.target, ())
             targets += self._former_targets.get(violation.affected.label, ())
-        if any(map(is_lost_workload, violations)):  # A value may have switched an object on.
-            targets += self._iter_readers(location.file)
         for _, route in dict.fromkeys(targets):
             # One failure can stand for all variants of a chart, which the head then lacks.
             targets += self._lost_variants.get(route.file, ())

@@ -18,7 +18,6 @@ from qoslint.engine.deduplication import ViolationGroups
 from qoslint.engine.runner import Violation
 from qoslint.engine.suppression.collection import scan_comments
 from qoslint.engine.suppression.matching import qualify_label
-from qoslint.gate.comparing.lost_workloads import is_lost_workload
 from qoslint.project.state import ProjectState
 from qoslint.source.files.remote import is_mounted
 
@@ -49,7 +48,7 @@ def _may_be_accepted(group: Sequence[Violation], head: ProjectState) -> bool:
     if any(item.explained_errors for item in group):
         return False
     errors = (item for item in group if item.severity is Severity.ERROR)
-    return any(item.lost or item.exceeded_quota or is_lost_workload(item) for item in errors)
+    return any(item.lost or item.exceeded_quota or item.may_be_deliberate for item in errors)
 
 
 def _describe_suppression(group: Sequence[Violation], head: ProjectState) -> str:

@@ -112,6 +112,7 @@ class RepairedInput:
         self._compared = compared
         remaining = list(_iter_broken(compared.head))
         names = set(map(_name_failure, remaining))
+        names.update(lost.location.file for lost in compared.lost_workloads)
         # A target that is no longer deployed fails in the same way under another name.
         causes = {(item.comparable_message, item.span) for item in remaining}
         failures = [

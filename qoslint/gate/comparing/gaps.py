@@ -263,7 +263,7 @@ def _find_broken_sets(state: ProjectState) -> set[tuple[str, DocumentKey | None]
     return {
         (target.route.file, target.declared_by)
         for target in state.discovery.plan.targets
-        if target.reason is GapCause.RENDER_FAILED and target.name.startswith("ApplicationSet ")
+        if target.reason is GapCause.RENDER_FAILED and target.failed_kind == "ApplicationSet"
     }
 
 

@@ -24,6 +24,8 @@ from qoslint.source.files.paths import join_path
 from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 
 _POD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", "Pod")
+_CHART_FIELDS = ("helmCharts", "helmChartInflationGenerator", "generators", "components")
+"""The fields of a kustomization that can add the objects of a chart beside those of its base."""
 
 
 def find_skipped_namespace(
@@ -80,9 +82,10 @@ def _find_build_namespace(
         for document in map(normalize_document, parse_valid_documents(file, read(file) or "")):
             if namespace := get_str(document.data, "namespace"):
                 return namespace
-            bases = list(iter_strings(as_mapping(document.data).get("resources")))
+            content = as_mapping(document.data)
+            bases = list(iter_strings(content.get("resources")))
             # A base that has siblings says nothing about their objects.
-            if len(bases) == 1:
+            if len(bases) == 1 and not any(map(content.get, _CHART_FIELDS)):
                 directory = join_path(directory, bases[0])
     return ""
 

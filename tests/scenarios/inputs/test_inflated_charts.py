@@ -55,6 +55,17 @@ def test_pod_without_the_namespace_of_its_kustomization(repository, destination,
         assert hint in hints
 
 
+def test_chart_beside_a_base_does_not_get_the_namespace_of_that_base(repository):
+    files = {
+        "base/kustomization.yaml": "namespace: depot\nconfigMapGenerator: [{name: settings}]",
+        "app/kustomization.yaml": "resources: [../base]\nhelmCharts: [{name: web}]",
+    }
+    repository.write(CHART_HOME | files)
+    assert get_pod(repository)["namespace"] == "default"
+    hints = " ".join(message for _, message in list_notices(repository, NoticeKind.HINT))
+    assert "Kustomize 5.8" not in hints
+
+
 @pytest.mark.parametrize(
     ("key", "expected"), [("resources", []), ("resorces", [("app/web.yaml", 7)])]
 )

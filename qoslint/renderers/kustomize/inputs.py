@@ -452,7 +452,7 @@ class _InputCollector:
         self.errors.append(RenderError(message, *position, fault=Fault.MISSING_FILE))
 
 
-@lru_cache(maxsize=4096)
+@cache_for_run(maxsize=4096)
 def _parse_first_document(path: str, text: str) -> Document | None:
     """Parse a kustomization file. Cached because compared revisions share most files."""
     first = next(parse_all_documents(path, text), None)

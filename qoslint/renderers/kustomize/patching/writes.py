@@ -10,10 +10,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
-from functools import cached_property, lru_cache
+from functools import cached_property
 from typing import TypeAlias
 
 from qoslint.core.fields import get_field, get_str
+from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import FieldPath, walk_fields
 from qoslint.core.text import truncate
 from qoslint.renderers.parsing import has_setting, is_setting_path
@@ -125,7 +126,7 @@ def iter_settings_in_text(text: str, strings: StringReader) -> Iterator[tuple[Na
         yield from _list_fragment_settings(document)
 
 
-@lru_cache(maxsize=10_000)
+@cache_for_run(maxsize=10_000)
 def _list_fragment_settings(document: Fragment) -> Sequence[tuple[NamedPath, str]]:
     settings = []
     for write in iter_writes(document.data):

@@ -31,6 +31,10 @@ def list_failed_rules(history, *arguments):
     return [item["rule"] for item in list_errors(history, "--since=HEAD~1", *arguments)]
 
 
+def read_advised_setting(error, file):
+    return error["help"].split("`")[-2].replace("FILE", file)
+
+
 @pytest.mark.parametrize(
     "moved", [{"bootstrap/defaults.yaml": DEFAULTS}, {}], ids=["moved", "gone"]
 )
@@ -40,12 +44,25 @@ def test_undeploying_needed_defaults_fails_until_they_are_context(history, moved
     [error] = list_errors(history, "--since=HEAD~1")
     assert error["rule"] == "QOS802"
     assert "takes LimitRange defaults out of the cluster" in error["help"]
-    assert "list that file under `context` in .qoslint.yaml" in error["help"]
+    assert "in the repository with `namespace: shop`" in error["help"]
 
-    config = "context: [bootstrap/defaults.yaml]"
+    config = read_advised_setting(error, "bootstrap/defaults.yaml")
     history.commit({"bootstrap/defaults.yaml": DEFAULTS, ".qoslint.yaml": config})
     assert list_errors(history, "--since=HEAD~2") == []
     assert list_errors(history) == []
+
+
+def test_advised_context_does_not_reach_another_cluster(history):
+    staging = application("staging", "staging").replace("in-cluster", "staging")
+    files = {"argocd/staging.yaml": staging, "staging/all.yaml": f"{UNSIZED}\n---\n{QUOTA}"}
+    history.commit(RELIANT | files)
+    history.commit({"bootstrap/defaults.yaml": DEFAULTS}, "platform/defaults.yaml")
+    [error] = list_errors(history, "--since=HEAD~1")
+
+    history.commit({".qoslint.yaml": read_advised_setting(error, "bootstrap/defaults.yaml")})
+
+    assert list_errors(history, "--since=HEAD~2") == []
+    assert [item["at"]["file"] for item in list_errors(history)] == ["staging/all.yaml"]
 
 
 def test_context_that_is_merged_first_lets_the_move_pass_under_the_old_configuration(history):

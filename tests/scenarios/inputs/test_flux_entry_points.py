@@ -42,6 +42,12 @@ def test_path_that_the_source_ignores_is_an_error(repository, patterns, source_s
     assert list_rules(repository) == expected
 
 
+def test_help_for_an_ignored_path_names_the_file_with_the_pattern(repository):
+    repository.write({**make_cluster(), ".sourceignore": "/apps/"})
+    [error] = [item for item in repository.check().findings if item.rule == "QOS901"]
+    assert ".sourceignore" in error.help
+
+
 @pytest.mark.slow
 def test_archived_bootstrap_adds_no_copy_of_a_pod(repository):
     files = make_cluster()

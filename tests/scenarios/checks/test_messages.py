@@ -104,6 +104,16 @@ def test_invalid_quantity_of_a_misspelled_resource_is_quoted(repository, key):
     assert '"lots", which is not a valid quantity' in message
 
 
+@pytest.mark.parametrize(
+    ("line", "shown"),
+    [("pw:made-up", "pw:***"), ("PW=made up", "PW=***"), ("cpu:100m", "cpu:100m")],
+)
+def test_line_that_yaml_joins_to_a_quantity_shows_no_private_value(repository, line, shown):
+    text = POD.format(resources=f"{{limits: {{memory: 64Mi\n            {line} }}}}")
+    (message,) = collect_messages(repository, text, "QOS702")
+    assert f'is "64Mi {shown}", which' in message
+
+
 def test_value_of_a_key_that_only_starts_like_a_resource_is_not_quoted(repository):
     text = POD.format(resources="{limits: {memoryToken: made-up}}")
     (message,) = collect_messages(repository, text, "QOS702")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -16,6 +16,7 @@ from qoslint.diff.records import FieldChange, RevisionRef, RevisionSide, Workloa
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.pod import Container, ContainerType, FieldPath, Pod, Resources
 from qoslint.k8s.api.workloads import decode_pod_spec
+from qoslint.source.masking.excerpts import mask_field_value
 
 _MAX_VALUE_LENGTH = 80
 _MAX_DEPTH = 40
@@ -112,7 +113,7 @@ def _diff_raw_templates(
     try:
         pods = [decode_pod_spec(evaluated.workload.pod_spec) for evaluated in (before, after)]
     except DecodeError as error:
-        return _diff_field(before, after, error.path, error.path, "")
+        return _mask_changes(_diff_field(before, after, error.path, error.path, ""), error.path)
     return _diff_pods(before, after, *pods)
 
 
@@ -236,7 +237,17 @@ def _diff_resources(
             if earlier.get(name) != later.get(name):
                 suffix = (key, name)
                 old_field, new_field = (*old_path, *suffix), (*new_path, *suffix)
-                yield from _diff_field(before, after, old_field, new_field, prefix)
+                changes = _diff_field(before, after, old_field, new_field, prefix)
+                yield from _mask_changes(changes, new_field)
+
+
+def _mask_changes(changes: Iterable[FieldChange], path: FieldPath) -> Iterator[FieldChange]:
+    key = str(path[-1]) if path else ""
+    for change in changes:
+        yield change._replace(
+            before=change.before and mask_field_value(key, change.before),
+            after=change.after and mask_field_value(key, change.after),
+        )
 
 
 def _diff_field(

@@ -32,6 +32,7 @@ from qoslint.diff.records import (
     WorkloadChange,
 )
 from qoslint.diff.upgrades import count_replicas, describe_total
+from qoslint.source.masking.excerpts import mask_field_value
 
 _Values: TypeAlias = dict[PropertyKey, PropertyValue]
 
@@ -162,7 +163,8 @@ def _iter_written_amounts(owner: Fields, container: str) -> Iterator[tuple[Prope
     for section in RESOURCE_LISTS:
         for resource, amount in as_mapping(get_field(owner, "resources", section)).items():
             if isinstance(amount, str | int | float):
-                yield PropertyKey(f"{prefix}{section}.{resource}", container), str(amount)
+                shown = mask_field_value(resource, str(amount))
+                yield PropertyKey(f"{prefix}{section}.{resource}", container), shown
 
 
 def _collect_values(evaluated: EvaluatedWorkload | None) -> _Values:

@@ -122,6 +122,13 @@ def apply_as_deployer(parsed: ParsedFile, target: RenderTarget) -> ParsedFile:
 
 def _has_null(value: object) -> bool:
     """Return whether a value contains a null. This is faster than `list_null_fields`."""
-    if isinstance(value, dict):
-        return any(map(_has_null, value.values()))
-    return any(map(_has_null, value)) if isinstance(value, list) else value is None
+    pending = [value]
+    while pending:
+        item = pending.pop()
+        if item is None:
+            return True
+        if isinstance(item, dict):
+            pending += item.values()
+        elif isinstance(item, list):
+            pending += item
+    return False

@@ -42,8 +42,6 @@ def find_resource_blocks(obj: KubeObject, kind: WorkloadKind | None) -> Iterator
 def _search_blocks(
     value: object, path: FieldPath, *, in_resources: bool = False
 ) -> Iterator[FieldPath]:
-    if not isinstance(value, dict | list):
-        return
     is_resources = "resource" in str(path[-1]).lower()
     has_amount = (is_resources or in_resources) and any(
         name in as_mapping(as_mapping(value).get(field))
@@ -53,4 +51,5 @@ def _search_blocks(
     if has_amount:
         yield path
     for key, child in iter_children(value):
-        yield from _search_blocks(child, (*path, key), in_resources=is_resources)
+        if isinstance(child, (dict, list)):
+            yield from _search_blocks(child, (*path, key), in_resources=is_resources)

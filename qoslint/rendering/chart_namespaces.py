@@ -15,26 +15,27 @@ from collections.abc import Callable, Collection
 
 from qoslint.core.fields import as_mapping, get_field, get_str, iter_strings
 from qoslint.core.results.findings import Notice, NoticeKind
-from qoslint.renderers.kustomize.chart_releases import has_charts
+from qoslint.renderers.kustomize.chart_releases import find_inflating_directories
 from qoslint.renderers.kustomize.spelling import normalize_document
 from qoslint.renderers.records import Overlay
 from qoslint.renderers.target import RenderOutput, RenderTarget
 from qoslint.source.document import parse_valid_documents
-from qoslint.source.files.paths import join_path
+from qoslint.source.files.paths import is_under_any, join_path
 from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 
 _POD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", "Pod")
-_CHART_FIELDS = ("helmCharts", "helmChartInflationGenerator", "generators", "components")
-"""The fields of a kustomization that can add the objects of a chart beside those of its base."""
 
 
 def find_skipped_namespace(
     target: RenderTarget, output: RenderOutput, read: Callable[[str], str | None]
 ) -> str:
     """Return the `namespace` of a kustomization, if the pods of its charts end up without it."""
-    if not isinstance(target.spec, Overlay) or not has_charts(output.inputs, read):
+    if not isinstance(target.spec, Overlay):
         return ""
-    namespace = _find_build_namespace(target.spec, output.inputs, read)
+    inflating = find_inflating_directories(output.inputs, read)
+    if not inflating:
+        return ""
+    namespace = _find_build_namespace(target.spec, output.inputs, inflating, read)
     if namespace in ("", target.namespace):
         return ""
     return namespace if _has_pods_without_namespace(output) else ""
@@ -67,7 +68,10 @@ def report_skipped_namespace(target: RenderTarget, namespace: str) -> Notice:
 
 
 def _find_build_namespace(
-    overlay: Overlay, inputs: Collection[str], read: Callable[[str], str | None]
+    overlay: Overlay,
+    inputs: Collection[str],
+    inflating: Collection[str],
+    read: Callable[[str], str | None],
 ) -> str:
     """Return the outermost `namespace` in a chain of overlays, or "" if there is none."""
     if added := get_str(overlay.additions, "namespace"):
@@ -84,8 +88,11 @@ def _find_build_namespace(
                 return namespace
             content = as_mapping(document.data)
             bases = list(iter_strings(content.get("resources")))
-            # A base that has siblings says nothing about their objects.
-            if len(bases) == 1 and not any(map(content.get, _CHART_FIELDS)):
+            names = iter_strings(content.get("components"))
+            components = [join_path(directory, name) for name in names]
+            has_component_chart = any(is_under_any(components, item) for item in inflating)
+            # A base says nothing about the objects of its siblings, or of a chart that is added.
+            if len(bases) == 1 and directory not in inflating and not has_component_chart:
                 directory = join_path(directory, bases[0])
     return ""
 

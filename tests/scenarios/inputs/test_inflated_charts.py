@@ -55,15 +55,25 @@ def test_pod_without_the_namespace_of_its_kustomization(repository, destination,
         assert hint in hints
 
 
-def test_chart_beside_a_base_does_not_get_the_namespace_of_that_base(repository):
-    files = {
-        "base/kustomization.yaml": "namespace: depot\nconfigMapGenerator: [{name: settings}]",
-        "app/kustomization.yaml": "resources: [../base]\nhelmCharts: [{name: web}]",
+COMPONENT = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n"
+
+
+@pytest.mark.parametrize(
+    ("owner", "has_note"), [("app", False), ("app/extra", False), ("base", True)]
+)
+def test_namespace_of_a_base_concerns_only_its_own_chart(repository, owner, has_note):
+    kustomizations = {
+        "base": "namespace: depot\nconfigMapGenerator: [{name: settings}]\n",
+        "app": "resources: [../base]\ncomponents: [extra]\n",
+        "app/extra": f"{COMPONENT}commonAnnotations: {{team: shop}}\n",
     }
-    repository.write(CHART_HOME | files)
+    kustomizations[owner] += "helmCharts: [{name: web}]"
+    files = {f"{path}/kustomization.yaml": text for path, text in kustomizations.items()}
+    chart = {path.replace("app/", f"{owner}/", 1): text for path, text in CHART_HOME.items()}
+    repository.write(files | chart)
     assert get_pod(repository)["namespace"] == "default"
     hints = " ".join(message for _, message in list_notices(repository, NoticeKind.HINT))
-    assert "Kustomize 5.8" not in hints
+    assert ("Kustomize 5.8" in hints) == has_note
 
 
 @pytest.mark.parametrize(

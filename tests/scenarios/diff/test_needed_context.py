@@ -32,7 +32,7 @@ def list_failed_rules(history, *arguments):
 
 
 def read_advised_setting(error, file):
-    return error["help"].split("`")[-2].replace("FILE", file)
+    return error["help"].split("`")[-2].replace("NAME", "in-cluster").replace("FILE", file)
 
 
 @pytest.mark.parametrize(
@@ -44,9 +44,9 @@ def test_undeploying_needed_defaults_fails_until_they_are_context(history, moved
     [error] = list_errors(history, "--since=HEAD~1")
     assert error["rule"] == "QOS802"
     assert "takes LimitRange defaults out of the cluster" in error["help"]
-    assert "in the repository with `namespace: shop`" in error["help"]
+    assert "with `namespace: shop`, and list that file under `context`" in error["help"]
 
-    config = read_advised_setting(error, "bootstrap/defaults.yaml")
+    config = "context: [bootstrap/defaults.yaml]"
     history.commit({"bootstrap/defaults.yaml": DEFAULTS, ".qoslint.yaml": config})
     assert list_errors(history, "--since=HEAD~2") == []
     assert list_errors(history) == []

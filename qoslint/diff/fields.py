@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.wording import describe_container
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.cluster.nodes.profile import KubeletField
 from qoslint.core.fields import as_str
 from qoslint.core.span import format_field_path, get_at_path
@@ -242,12 +243,17 @@ def _diff_resources(
 
 
 def _mask_changes(changes: Iterable[FieldChange], path: FieldPath) -> Iterator[FieldChange]:
+    """Mask what a wrong indentation can fill with any setting: a resource, a mapping or a list."""
     key = str(path[-1]) if path else ""
+    is_resource = len(path) > 1 and path[-2] in RESOURCE_LISTS
+
+    def mask(value: str | None) -> str | None:
+        if value and (is_resource or value.startswith(("{", "["))):
+            return mask_field_value(key, value)
+        return value
+
     for change in changes:
-        yield change._replace(
-            before=change.before and mask_field_value(key, change.before),
-            after=change.after and mask_field_value(key, change.after),
-        )
+        yield change._replace(before=mask(change.before), after=mask(change.after))
 
 
 def _diff_field(

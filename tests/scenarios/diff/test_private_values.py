@@ -48,3 +48,8 @@ def test_misplaced_password_is_in_no_comparison(history, lines, password):
 def test_rejected_amount_stays_readable(history, resource, amount):
     for report in format_reports(history, f"          {resource}: {amount}"):
         assert amount in report
+
+
+def test_invalid_scalar_of_another_field_stays_readable(history):
+    _, text, _ = format_reports(history, "        requests: cpu:100m memory:64Mi")
+    assert "requests: none → cpu:100m memory:64Mi" in text

@@ -86,16 +86,27 @@ def _split_options(section: str) -> Iterator[tuple[str, str]]:
             yield option, entry
 
 
+_SCHEMA_EXAMPLES = {
+    "injector.schema.json": "../guides/policies.md#add-sidecar-injectors",
+    "kinds.schema.json": "../guides/operators.md#describe-your-own-operator",
+    "usage.schema.json": "../../examples/pressure/usage.yaml",
+}
+"""Few users write these formats, so the page leaves their keys to the schemas."""
+
+
 def _describe_configuration() -> Iterator[str]:
     yield "# Configuration keys\n\nThe [guide](../guides/configuration.md) has examples."
-    for name in ("config", "node-profile", "injector", "kinds", "usage"):
-        file = f"{name}.schema.json"
+    yield "With `qoslint init --schema`, your editor completes and describes the keys,"
+    yield "including those of injector profiles and workload kinds."
+    for file in ("config.schema.json", "node-profile.schema.json", *_SCHEMA_EXAMPLES):
         yield f"\n## {SCHEMAS[file]['title']}\n\n{SCHEMAS[file]['description']}\n"
+        if file in _SCHEMA_EXAMPLES:
+            yield f"Start from [this example]({_SCHEMA_EXAMPLES[file]})."
+            yield f"[The schema](../../schemas/{file}) describes each key."
+            continue
         yield "| Key | Type | Description |\n| --- | --- | --- |"
-        rows = _list_keys(SCHEMAS[file], file, "", {})
-        for cells, group in itertools.groupby(rows, key=lambda row: row[1]):
-            names = ", ".join(f"`{key}`" for key, _ in group)
-            yield f"| {names} | {cells} |"
+        for key, cells in _list_keys(SCHEMAS[file], file, "", {}):
+            yield f"| `{key}` | {cells} |"
 
 
 def _resolve_ref(schema: dict, file: str) -> tuple[dict, str]:

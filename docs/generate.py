@@ -219,7 +219,7 @@ _PUBLIC_MEMBERS = {
     "Location": "file span exact values_key",
     "Notice": "message file line",
     "FieldPart": "KEY VALUE ENTRY",
-    "Quantity": "text sign value milli_value canonical",
+    "Quantity": "text sign value milli_value exceeds canonical",
     "WorkloadRejection": "message path reason cause cause_name",
 }
 """What a plugin or script needs of the types that also serve qoslint itself."""

@@ -24,4 +24,5 @@ CHECK = """
 
 
 ROOT = Path(__file__).parents[2]
+EXAMPLE = ROOT / "examples/plugin/acme_qoslint"
 GUIDE = (ROOT / "docs/guides/custom-rules.md").read_text()

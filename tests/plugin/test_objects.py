@@ -1,12 +1,10 @@
 """A plugin can ask for objects of any kind."""
 
-import re
-
 import pytest
 
 import qoslint
 from tests.builders import format_workload
-from tests.plugin.builders import GUIDE, PAGE
+from tests.plugin.builders import EXAMPLE, PAGE
 
 CRITICAL = format_workload(
     "web", namespace="shop", requests="memory: 1Gi", labels="acme.example/tier: critical"
@@ -43,8 +41,8 @@ def list_messages(path):
     ],
     ids=["selected", "all", "other pods", "no selector", "other namespace", "other variant"],
 )
-def test_guide_rule_requires_a_budget(installation, repository, file, budget, is_reported):
-    check = re.search(r'missing_disruption_budget.py"\n(.*?)```', GUIDE, re.DOTALL)[1]
+def test_example_rule_requires_a_budget(installation, repository, file, budget, is_reported):
+    check = (EXAMPLE / "checks/missing_disruption_budget.py").read_text()
     installation.add_rule_pack({"ACME101-a.md": PAGE, "a.py": check})
     repository.write({"envs/prod/web.yaml": CRITICAL, file: budget}).commit()
     message = "Deployment shop/web is labeled critical but has no PodDisruptionBudget."

@@ -10,9 +10,7 @@ import pytest
 import qoslint
 from qoslint import plugin
 from qoslint.engine.kinds import CHECK_KINDS
-from tests.plugin.builders import GUIDE, ROOT
-
-EXAMPLE = ROOT / "examples/plugin/acme_qoslint"
+from tests.plugin.builders import EXAMPLE, GUIDE, ROOT
 
 
 def test_example_imports_only_the_plugin_api():
@@ -34,10 +32,7 @@ def test_reference_describes_every_name_and_no_internal_type():
     assert not re.search("Evaluated|Effective|KubeObject|Kubelet", reference)
 
 
-@pytest.mark.parametrize(
-    "name",
-    ["small_jvm", "unguarded_critical", "namespace_over_budget", "missing_disruption_budget"],
-)
+@pytest.mark.parametrize("name", ["small_jvm", "unguarded_critical", "long_shutdown"])
 def test_guide_shows_the_example_checks(name):
     assert (EXAMPLE / f"checks/{name}.py").read_text() in GUIDE
 
@@ -46,11 +41,14 @@ def test_guide_shows_an_example_page():
     assert (EXAMPLE / "rules/ACME103-small-jvm.md").read_text() in GUIDE
 
 
-def test_guide_lists_only_members_that_exist():
-    rows = re.findall(r"^\| `(\w+View|Quantity)` \| (.*) \|$", GUIDE, re.MULTILINE)
-    assert len(rows) == 6
-    for name, members in rows:
-        assert set(re.findall(r"`(\w+)[`(]", members)) <= set(dir(getattr(plugin, name)))
+def test_reference_lists_the_members_that_the_example_checks_use():
+    reference = (ROOT / "docs/reference/plugin-api.md").read_text()
+    code = "".join(file.read_text() for file in EXAMPLE.glob("checks/*.py"))
+    used = set(re.findall(r"[\w\])]\.(\w+)", code))
+    types = [value for value in vars(plugin).values() if isinstance(value, type)]
+    members = {name for name in used if any(hasattr(type_, name) for type_ in types)}
+    assert "exceeds" in members
+    assert members <= set(re.findall(r"(?m)^(?:\| `)?(\w+)", reference))
 
 
 @pytest.mark.slow

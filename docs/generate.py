@@ -102,7 +102,7 @@ def _describe_configuration() -> Iterator[str]:
         yield f"\n## {SCHEMAS[file]['title']}\n\n{SCHEMAS[file]['description']}\n"
         if file in _SCHEMA_EXAMPLES:
             yield f"Start from [this example]({_SCHEMA_EXAMPLES[file]})."
-            yield f"[The schema](../../schemas/{file}) describes each key."
+            yield f"[The schema](../../schemas/{file}) has every key."
             continue
         yield "| Key | Type | Description |\n| --- | --- | --- |"
         for key, cells in _list_keys(SCHEMAS[file], file, "", {}):

@@ -48,7 +48,7 @@ def test_reference_lists_the_members_that_the_example_checks_use():
     types = [value for value in vars(plugin).values() if isinstance(value, type)]
     members = {name for name in used if any(hasattr(type_, name) for type_ in types)}
     assert "exceeds" in members
-    assert members <= set(re.findall(r"(?m)^(?:\| `)?(\w+)", reference))
+    assert members <= set(re.findall(r"(?m)^(?:\| `|(?=\w+ = ))(\w+)", reference))
 
 
 @pytest.mark.slow

@@ -52,6 +52,12 @@ def list_errors(history, *arguments):
     return errors
 
 
+def accept_findings(history):
+    """Commit a baseline of the current findings, and a configuration that uses it."""
+    assert history.status("check", "--write-baseline=.qoslint-baseline.json") == 0
+    return history.commit({".qoslint.yaml": "baseline: .qoslint-baseline.json\n"})
+
+
 def follow_way_out(history, report):
     """Commit the one comment that a report offers, at the lines that it names."""
     pattern = r"add the comment `([^`]+)` at the end of (.*?)\.(?: |$)"

@@ -31,7 +31,8 @@ from qoslint.renderers.target import UnresolvedTarget, has_blank_word
 from qoslint.source.document import RemoteDependency, parse_valid_documents, try_load_yaml
 from qoslint.source.files.paths import iter_parents, join_under_root
 from qoslint.source.files.recorder import Recorder
-from qoslint.source.files.remote import RemoteSource, is_mounted, redact_url, split_mount
+from qoslint.source.files.remote import RemoteSource, is_mounted, split_mount
+from qoslint.source.files.urls import redact_url
 
 ReadText: TypeAlias = Callable[[str], str | None]
 """A function from a root-relative path to the file's text, or None if unreadable."""

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from qoslint.cli.main import cli
-from qoslint.source.files.remote import abbreviate_url
+from qoslint.source.files.urls import abbreviate_url
 from tests.renderers.builders import CANARY, CHART, OVERLAY
 
 

@@ -8,6 +8,7 @@ import os
 import random
 import string
 import subprocess
+from pathlib import Path
 from textwrap import indent
 
 import pytest
@@ -178,6 +179,144 @@ def test_failure_prints_no_value_of_any_shape_or_key(
     reports = collect_reports(qoslint, tmp_path_factory.mktemp("reports"))
     assert "QOS901" in reports["concise"] or "Not checked" in reports["concise"], values
     assert list_leaks(reports, marker) == [], reports["console"]
+
+
+def collect_comparisons(qoslint):
+    """Return the reports of the uncommitted change, which also show what it edits."""
+    commands = {
+        "diff": ("diff", "-v"),
+        "diff as JSON": ("diff", "--output=json"),
+        "summary": ("check", "--since=HEAD", "--output=markdown"),
+    }
+    results = {name: qoslint(*arguments) for name, arguments in commands.items()}
+    assert {result.returncode for result in results.values()} <= {0, 1}
+    return {name: result.stdout + result.stderr for name, result in results.items()}
+
+
+def read_cache():
+    files = Path(os.environ["XDG_CACHE_HOME"]).rglob("*")
+    return "".join(file.read_text(errors="replace") for file in files if file.is_file())
+
+
+URLS = (
+    "https://SECRET@git.example/team/a.git",
+    "https://ci:SECRET@git.example/team/a.git",
+    "https://ci:ab/SECRET@git.example/team/a.git",
+    "https://ci:SECRET/ab+@git.example/team/a.git",
+    "https://git.example/team/a.yaml?token=SECRET",
+    "https://git.example/team/a.yaml?ref=main&private_token=SECRET&a=b",
+    "git@git.example:team/a.git?ref=v1&token=SECRET",
+    "oauth2:SECRET@git.example/team/a.git",
+)
+DEPENDENCY = "dependencies:\n- name: db\n  version: 1.0.0\n  repository: ADDRESS\n"
+SOURCE = APPLICATION.partition("    helm:")[0]
+URL_PLACES = {
+    "base": {"kustomization.yaml": "resources:\n- ADDRESS\n"},
+    "component": {"kustomization.yaml": "components: ['ADDRESS']\n"},
+    "dependency": {**CHART, "chart/Chart.yaml": CHART["chart/Chart.yaml"] + DEPENDENCY},
+    "repository": {"app.yaml": SOURCE.replace("https://git.example/fleet.git", "ADDRESS")},
+    "values file": {
+        **CHART,
+        "app.yaml": SOURCE + "    helm:\n      valueFiles:\n      - ADDRESS\n",
+    },
+}
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("place", URL_PLACES)
+def test_url_prints_no_login_or_token(qoslint, repository, tmp_path_factory, place, seed):
+    rng = random.Random(f"{place} {seed}")
+    padding = "".join(rng.choices(string.ascii_letters + "-_.~!$*", k=rng.randint(0, 6)))
+    url = rng.choice(URLS).replace("SECRET", f"a{padding}{MARKER}{padding}")
+    files = {name: text.replace("ADDRESS", url) for name, text in URL_PLACES[place].items()}
+    repository.write({"other.yaml": pod("other"), **files})
+    reports = collect_reports(qoslint, tmp_path_factory.mktemp("reports"))
+    assert "git.example" in reports["console"], url
+    assert list_leaks(reports) == [], reports["console"]
+    # Fetching needs the query, and Kustomize takes a URL without a scheme for a path.
+    if "://" in url and "?" not in url:
+        assert MARKER not in read_cache(), url
+
+
+DEPLOYMENT = """\
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: web
+  labels:
+    app: web
+    # object
+spec:
+  selector:
+    matchLabels:
+      app: web
+      # selector
+  template:
+    metadata:
+      labels:
+        app: web
+        # pod
+    spec:
+      containers: [{name: a, image: a}]
+      nodeSelector:
+        pool: apps
+        # node selector
+"""
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("place", ["object", "selector", "pod", "node selector"])
+def test_setting_among_labels_prints_no_value(qoslint, repository, tmp_path_factory, place, seed):
+    rng = random.Random(f"{place} {seed}")
+    key, symbol = rng.choice(["adminPassword", "dsn", "pw"]), rng.choice("!#%&()*,;=?@^~")
+    repository.write({"web.yaml": DEPLOYMENT}).commit()
+    setting = f"{key}: 'a{symbol}{MARKER}'"
+    repository.write({"web.yaml": DEPLOYMENT.replace(f"# {place}", setting)})
+    reports = collect_reports(qoslint, tmp_path_factory.mktemp("reports"))
+    assert "QOS21" in reports["concise"], setting
+    assert list_leaks(reports | collect_comparisons(qoslint)) == [], reports["console"]
+
+
+def test_valid_label_under_the_key_of_a_password_is_not_compared(qoslint, repository):
+    repository.write({"web.yaml": DEPLOYMENT}).commit()
+    edited = DEPLOYMENT.replace("# node selector", f"adminPassword: {MARKER}")
+    edited = edited.replace("image: a}", "image: a, resources: {requests: {cpu: 1}}}")
+    repository.write({"web.yaml": edited.replace("pool: apps", "pool: batch")})
+    reports = collect_comparisons(qoslint)
+    assert "nodeSelector.pool: apps → batch" in reports["diff"]
+    assert list_leaks(reports) == []
+
+
+@pytest.mark.parametrize(
+    ("values", "shown"),
+    [
+        ("storage: {driver: filesytem}", "<storage.driver>"),
+        ("storage: {driver: filesytem}\nbackup: filesytem", "<storage.driver or backup>"),
+        ("storage: {driver: filesytem}\nall: [filesytem, filesytem, filesytem]", "***"),
+    ],
+)
+def test_message_of_a_chart_names_the_key_of_a_hidden_value(qoslint, repository, values, shown):
+    template = '{{ fail (cat "unknown driver" .Values.storage.driver) }}'
+    repository.write({**CHART, "chart/values.yaml": values, "chart/templates/a.yaml": template})
+    output = " ".join(qoslint("check", "-v").stdout.split())
+    assert f"unknown driver {shown}" in output
+    assert "filesytem" not in output
+
+
+@pytest.mark.parametrize(
+    ("generator", "entry", "shown"),
+    [
+        ("configMapGenerator", "nginxConfig", "prod/nginxConfig"),
+        ("configMapGenerator", f"pw={MARKER}", "prod/***"),
+        ("secretGenerator", MARKER, "prod/***"),
+    ],
+)
+def test_missing_file_is_named_for_a_config_map(qoslint, repository, generator, entry, shown):
+    text = f"resources: [pod.yaml]\n{generator}:\n- name: a\n  files: [{entry}]\n"
+    repository.write({"prod/pod.yaml": pod("web"), "prod/kustomization.yaml": text})
+    output = qoslint("check", "-v").stdout
+    assert shown in output
+    assert MARKER not in output
 
 
 SCHEMA = {"properties": {"dsn": {"pattern": "^[a-z]+$"}}}

@@ -160,6 +160,34 @@ def test_missing_values_file_is_reported_unless_ignored(argo, application, file)
 
 
 @pytest.mark.parametrize(
+    ("item", "can_be_ignored"),
+    [
+        ("|\n      auth:\n        password: made-up", True),
+        ("--set auth.password=made-up", True),
+        ("'password: made-up'", False),
+    ],
+)
+def test_values_under_value_files_fail_without_being_repeated(
+    argo, application, item, can_be_ignored
+):
+    source = f"path: charts/web\nhelm:\n  valueFiles:\n    - {item}\n"
+    (unresolved,) = argo({**CHART, "app.yaml": application(source)})
+    assert (unresolved.line, unresolved.remote, unresolved.is_mistake) == (14, None, True)
+    assert unresolved.message.endswith("has values, not a path; move them to `values`")
+    assert "made-up" not in unresolved.message
+    source += "  ignoreMissingValueFiles: true\n"
+    (target,) = argo({**CHART, "app.yaml": application(source)})
+    assert isinstance(target, RenderTarget) == can_be_ignored
+
+
+@pytest.mark.parametrize("file", ["env=prod/values.yaml", "env=prod", "note: prod.yaml"])
+def test_values_file_can_have_a_name_like_a_setting(argo, application, file):
+    source = f"path: charts/web\nhelm: {{valueFiles: ['./{file}']}}\n"
+    files = {**CHART, f"charts/web/{file}": "a: 2\n", "app.yaml": application(source)}
+    assert merge_layers(_get_only_chart(argo(files)).layers) == {"a": 2}
+
+
+@pytest.mark.parametrize(
     "file", ["../../../etc/passwd", "https://example.com/v.yaml", "secrets://x"]
 )
 def test_values_outside_repository_are_rejected(argo, application, file):

@@ -36,7 +36,7 @@ from qoslint.gitops.repository import (
 )
 from qoslint.renderers.records import ArgoCluster
 from qoslint.source.files.recorder import Recorder
-from qoslint.source.files.remote import redact_url
+from qoslint.source.files.urls import redact_url
 
 register_types(ArgoCluster)
 

@@ -34,7 +34,8 @@ from qoslint.remote.semver import is_version_in_range
 from qoslint.remote.store import FetchFailure, SourceStore, StoredIndex, StoredSource
 from qoslint.remote.waiting import WaitingBudget
 from qoslint.source.files.git_metadata import parse_remote_urls, read_git_file
-from qoslint.source.files.remote import RemoteSource, strip_credentials
+from qoslint.source.files.remote import RemoteSource
+from qoslint.source.files.urls import strip_credentials
 
 _LOGGER = logging.getLogger(__name__)
 

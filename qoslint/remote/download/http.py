@@ -23,7 +23,7 @@ from qoslint.remote.download.errors import FetchError
 from qoslint.remote.download.policy import Origin, UrlPolicy, parse_origin
 from qoslint.remote.download.transfers import get_progress
 from qoslint.remote.tls import TrustStoreAdapter, classify_tls_error
-from qoslint.source.files.remote import abbreviate_url
+from qoslint.source.files.urls import abbreviate_url
 
 _LOGGER = logging.getLogger(__name__)
 

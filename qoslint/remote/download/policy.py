@@ -12,7 +12,7 @@ from typing import NamedTuple
 from qoslint.remote.causes import GENERAL_REMEDIES, FetchCause
 from qoslint.remote.download.errors import FetchError
 from qoslint.remote.options import FetchOptions
-from qoslint.source.files.remote import strip_credentials
+from qoslint.source.files.urls import strip_credentials
 
 _HOST = r"(?P<host>[a-zA-Z0-9][\w.-]*|\[[0-9a-fA-F:.]+\])"
 _URL = re.compile(

@@ -37,7 +37,8 @@ from qoslint.renderers.kustomize.spelling import normalize_document, normalize_f
 from qoslint.renderers.records import build_chart_remote
 from qoslint.source.document import Document, RemoteDependency, Source, parse_all_documents
 from qoslint.source.files.paths import join_path
-from qoslint.source.files.remote import MOUNT_ROOT, redact_url
+from qoslint.source.files.remote import MOUNT_ROOT
+from qoslint.source.files.urls import redact_url
 from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES, MANIFEST_SUFFIXES
 from qoslint.source.locations import locate_field
 

@@ -18,7 +18,7 @@ from qoslint.renderers.kustomize.kustomization import (
 from qoslint.renderers.kustomize.spelling import normalize_fields
 from qoslint.source.document import parse_valid_documents
 from qoslint.source.files.paths import join_path
-from qoslint.source.files.remote import redact_url
+from qoslint.source.files.urls import redact_url
 
 # These fields list files of complete objects. Only the first two are deployed.
 _OBJECT_FIELDS = ("resources", "bases", "crds", "generators", "transformers", "validators")

@@ -2,4 +2,5 @@
 
 `secret_lines` and `values` decide which text of an input is private. `messages` hides that text in
 the message of a failure, and `excerpts` in the source lines and diffs that a report quotes.
+`labels` hides a setting that has slipped among labels. `source/files/urls.py` decides about URLs.
 """

@@ -1,0 +1,114 @@
+"""What is private in a URL: its login, and the values of its query.
+
+`find_private_parts` decides that. Messages and the cache leave those parts out, and an excerpt
+overwrites them:
+
+    as written     https://ci:a/b@git.example/base?ref=v1&token=abc
+    in a message   https://git.example/base
+    in an excerpt  https://******@git.example/base?ref=v1&token=***
+
+A URL with a mistake must not reveal them either, so they are found without a parser.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import NamedTuple
+
+_MAX_SHOWN_LENGTH = 1000
+_LOGIN = re.compile(
+    r"""(?<=://)
+        (?: (?!git@)(?:[^\s/]*@)?[\w.%+$-]*+:         # A password can have a slash, so the colon
+            (?!\d+/|//|\$?\{)                         # starts one, unless a port follows it.
+            [^\s"/@]*+/[^\s"@]{0,200}+
+          | [^/]*
+        )(?=@)
+    """,
+    re.VERBOSE,
+)
+_LOGIN_WITHOUT_SCHEME = re.compile(
+    r"""(?<![^\s"'/])                                 # Kustomize puts a directory before it.
+        [\w.-]++:[^\s"'/@]++
+        (?=@(?!sha\d+:)[\w.-]++[/:])                  # In `web:1.2@sha256:0a`, no host follows.
+    """,
+    re.VERBOSE,
+)
+_PRIVATE_PARAMETER = re.compile(
+    r"""[?&](?!(?:ref|version)=)                      # These select a revision.
+        (?:[\w.%-]++=
+           (?P<value>(?:[^\s"'&,\]{}$]|\$(?!\{))*)    # A variable or flow style ends it.
+        )?
+    """,
+    re.VERBOSE,
+)
+_SSH_USER = re.compile(r"ssh://[\w.-]+@")
+_WORD = re.compile(r"\S+")
+_MARKS = re.compile("[@?&]")
+
+
+class PrivateParts(NamedTuple):
+    """The offsets at which the private parts of a URL start and end."""
+
+    logins: list[tuple[int, int]]
+    """The text before each `@`. One URL can contain another, as that of a proxy does."""
+    parameters: list[tuple[int, int]]
+    """The value of each private parameter. It is empty if the parameter has no `=`."""
+
+
+def find_private_parts(url: str) -> PrivateParts:
+    """Find the parts of a URL that can be a password or a token."""
+    login = _LOGIN if "://" in url else _LOGIN_WITHOUT_SCHEME
+    parameters = [
+        match.span("value") if match["value"] else (match.end(), match.end())
+        for match in _PRIVATE_PARAMETER.finditer(url)
+    ]
+    return PrivateParts([match.span() for match in login.finditer(url)], parameters)
+
+
+def iter_private_ranges(text: str) -> Iterator[tuple[int, int]]:
+    """Yield the private parts of all URLs in a line or a message. They can overlap."""
+    for word in _WORD.finditer(text):
+        if not _MARKS.search(word[0]):
+            continue
+        logins, parameters = find_private_parts(word[0])
+        # Everyone connects to a Git server as the user `git`.
+        logins = [(start, end) for start, end in logins if word[0][start:end] != "git"]
+        for start, end in (*logins, *parameters):
+            if start < end:
+                yield word.start() + start, word.start() + end
+
+
+def strip_credentials(url: str) -> str:
+    """Remove the login from a URL, except for a user name that SSH needs to connect."""
+    if "@" not in url or _SSH_USER.match(url):
+        return url
+    parts, offset = [], 0
+    for start, end in find_private_parts(url).logins:
+        parts.append(url[offset:start])
+        offset = end + len("@")
+    return "".join(parts) + url[offset:]
+
+
+def redact_url(url: str) -> str:
+    """Remove the login from a URL, and its whole query if any parameter is private."""
+    address, separator, query = strip_credentials(url)[:_MAX_SHOWN_LENGTH].partition("?")
+    if not separator or find_private_parts(f"?{query}").parameters:
+        return address
+    return f"{address}?{query}"
+
+
+def abbreviate_url(text: str) -> str:
+    """Reduce a URL to its server and last path segment. Other text is returned unchanged.
+
+    This is for the URLs of mirrors and redirects, which can have a token even in their path.
+    """
+    scheme, separator, rest = text.partition("://")
+    if not separator:
+        return text
+    authority, *segments = re.split("[?#]", rest)[0].split("/")
+    if "@" in rest.removeprefix(authority):
+        return f"{scheme}://..."  # An unescaped password may have ended the authority early.
+    if len(segments) > 1:
+        segments = ["...", segments[-1]]
+    return "/".join((f"{scheme}://{authority.rpartition('@')[2]}", *segments))

@@ -1,7 +1,8 @@
-"""Flux objects that deploy nothing, or that would deploy a cluster's directory again."""
+"""Flux objects that deploy nothing, read too many files, or would deploy a directory again."""
 
 import pytest
 
+from tests.scenarios.diff.builders import check
 from tests.scenarios.inputs.builders import REMOTES, URL, flux, list_pods, list_rules, sized_pod
 
 SOURCE = f"""\
@@ -70,3 +71,77 @@ def test_kustomization_beside_the_synced_directory_makes_no_second_cluster(repos
         files[f"clusters/{name}/flux/sync.yaml"] = SOURCE % "" + root + flux("apps", f"apps/{name}")
         files[f"apps/{name}/web.yaml"] = sized_pod("web")
     assert list_pods(repository.write(files)) == {"eu": "web", "us": "web", "standalone/eu": "db"}
+
+
+def judge_change(history, before, after):
+    status, report = check(history.commit(before).commit(after), "--since=HEAD~1")
+    return status, [item for item in report["findings"] if item["severity"] == "error"]
+
+
+def test_change_that_ignores_a_path_is_told_to_correct_the_pattern(history):
+    _, [error] = judge_change(history, make_cluster(), {".sourceignore": "/apps/"})
+    assert error["rule"] == "QOS901"
+    assert ".sourceignore" in error["help"]
+
+
+def test_change_may_ignore_a_directory_together_with_its_kustomization(history):
+    files = make_cluster() | {
+        "apps/kustomization.yaml": "resources: [web.yaml]",
+        "clusters/eu/teams.yaml": flux("teams", "teams"),
+        "teams/shop/pod.yaml": sized_pod("shop"),
+        "teams/store/kustomization.yaml": "resources: [sync.yaml]",
+        "teams/store/sync.yaml": flux("store", "teams/store/app"),
+        "teams/store/app/kustomization.yaml": "resources: [pod.yaml]",
+        "teams/store/app/pod.yaml": sized_pod("store"),
+    }
+    assert judge_change(history, files, {".sourceignore": "teams/store/"}) == (0, [])
+
+
+SOPS = {"apps/.sops.yaml": "creation_rules: []\n"}
+
+
+@pytest.mark.parametrize("file", [".sourceignore", "docs/.sourceignore"])
+def test_first_pattern_exposes_the_files_that_flux_excluded_by_default(history, file):
+    status, [error] = judge_change(history, make_cluster() | SOPS, {file: "*.md\n"})
+    assert (status, error["rule"], error["at"]["file"]) == (1, "QOS901", "apps/.sops.yaml")
+    assert "Add the line `/apps/.sops.yaml` to .sourceignore at the root" in error["help"]
+
+    history.commit({".sourceignore": "*.md\n/apps/.sops.yaml\n"})
+    assert check(history, "--since=HEAD~2")[0] == 0
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        pytest.param({".sourceignore": "# Nothing yet.\n"}, id="comment"),
+        pytest.param(make_cluster("ignore: '# Nothing yet.'"), id="comment in the source"),
+        pytest.param({".gitignore": "tmp/", "tmp/.sourceignore": "*.md"}, id="ignored by Git"),
+        pytest.param(
+            {".sourceignore": "*.md", "apps/kustomization.yaml": "resources: [web.yaml]"},
+            id="kustomization",
+        ),
+    ],
+)
+def test_change_that_exposes_no_such_file_passes(history, change):
+    assert judge_change(history, make_cluster() | SOPS, change) == (0, [])
+    assert check(history)[0] == 0
+
+
+def test_sparse_checkout_is_told_to_ignore_a_file_in_its_source(history):
+    hidden = {"apps/notes.yaml": "owner: shop\n", ".sourceignore": "/apps/notes.yaml\n"}
+    sparse = "sparseCheckout: [apps, clusters]"
+
+    status, [error] = judge_change(history, make_cluster() | hidden, make_cluster(sparse))
+
+    assert (status, error["rule"], error["at"]["file"]) == (1, "QOS901", "apps/notes.yaml")
+    assert "Add the line `/apps/notes.yaml` to `spec.ignore`" in error["help"]
+    assert ".sourceignore" not in error["help"]
+
+    history.commit(make_cluster(f"{sparse}\n  ignore: /apps/notes.yaml"))
+    assert check(history, "--since=HEAD~2")[0] == 0
+
+
+def test_sparse_checkout_reads_a_sourceignore_under_its_paths(history):
+    hidden = {"apps/notes.yaml": "owner: shop\n", "apps/.sourceignore": "notes.yaml\n"}
+    sparse = make_cluster("sparseCheckout: [apps, clusters]")
+    assert judge_change(history, make_cluster() | hidden, sparse) == (0, [])

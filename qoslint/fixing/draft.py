@@ -7,11 +7,13 @@ from dataclasses import dataclass, replace
 from functools import cache
 from itertools import chain
 
+from qoslint.cluster.admission.assumptions import list_unbounded_workloads, report_no_limit_range
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.config.rules import load_pages
 from qoslint.core.errors import UsageError
-from qoslint.core.results.findings import Finding
+from qoslint.core.results.findings import Finding, NoticeKind
+from qoslint.core.results.report import Report
 from qoslint.core.span import walk_fields
 from qoslint.engine.fixes import apply_fixes
 from qoslint.engine.kinds import Extent
@@ -94,10 +96,30 @@ def fix(run_spec: RunSpec, *, resize: bool = False, downsize: bool = False) -> F
         replace(finding, edits=(), is_resizable=finding.is_resizable and not resize)
         for finding in draft.result.report.findings
     )
-    remaining = replace(draft.result, report=replace(draft.result.report, findings=findings))
+    report = replace(draft.result.report, findings=findings)
+    if resized:
+        report = _show_limit_range_assumption(report, resized, draft.state)
+    remaining = replace(draft.result, report=report)
     return FixResult(
         initial, fixed, draft.prepare_rewrites({}), remaining, skipped, resized, draft.state
     )
+
+
+def _show_limit_range_assumption(
+    report: Report, resized: ResizeSummary, state: ProjectState
+) -> Report:
+    """Show the assumption of no LimitRange, if a default limit could be below a new request."""
+    namespaces = set()
+    for change in resized.changes:
+        if change.after.request != change.before.request and not change.after.limit:
+            namespaces.add((change.evaluated.cluster, change.evaluated.namespace))
+    unbounded = list(chain.from_iterable(map(list_unbounded_workloads, state.clusters)))
+    if not any((item.cluster, item.namespace) in namespaces for item in unbounded):
+        return report
+    assumption = report_no_limit_range(unbounded)
+    shown = replace(assumption, kind=NoticeKind.HINT)
+    notices = tuple(shown if notice == assumption else notice for notice in report.notices)
+    return replace(report, notices=notices)
 
 
 class _Draft:

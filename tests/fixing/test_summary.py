@@ -6,7 +6,7 @@ import pytest
 
 from qoslint.cli.streams import wrap_for_stderr
 from tests.builders import deployment
-from tests.fixing.builders import autoscaler, env
+from tests.fixing.builders import REMOTES, argo_application, autoscaler, env
 from tests.usage.snapshot.builders import HISTORY, KILL, PEAK, memory, snapshot
 
 LINKERD = "labels: {app: a}, annotations: {linkerd.io/inject: enabled}}"
@@ -126,3 +126,54 @@ def test_request_within_the_configured_utilization_is_not_listed(resize):
     }
     _, output = resize(files, {"shop/web": PEAK}, "--downsize")
     assert output == "0 containers resized in 0 files.\n"
+
+
+def test_unused_copy_of_a_deployed_workload_says_so(resize):
+    files = REMOTES | {
+        "argo/app.yaml": argo_application("prod", {"path": "apps/web"}),
+        "apps/web/kustomization.yaml": "resources: [web.yaml]\n",
+        "apps/web/web.yaml": deployment("web", memory(100, 1000)),
+        "all/kustomization.yaml": "resources: [../apps/web]\n",
+    }
+    changed, output = resize(files, {"shop/web": PEAK}, cluster="standalone")
+    ((heading, _),) = list_held_back(output)
+    assert not changed
+    assert heading.startswith("it repeats a workload that Argo CD or Flux deploys")
+
+
+def test_refusal_always_names_the_same_unmeasured_cluster(resize):
+    files = REMOTES | {"apps/web.yaml": deployment("web", memory(100, 1000))}
+    for name in ("prod", *(f"site-{number:02}" for number in range(30))):
+        files[f"argo/{name}.yaml"] = argo_application(name, {"path": "apps"})
+    changed, output = resize(files, {"shop/web": PEAK}, cluster="prod")
+    ((heading, _),) = list_held_back(output)
+    assert not changed
+    assert "site-29, which was not measured" in heading
+
+
+NAMESPACE = "---\napiVersion: v1\nkind: Namespace\nmetadata: {name: shop}\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "is_shown"),
+    [
+        pytest.param(deployment(), True, id="new request"),
+        pytest.param(deployment("web", memory(100)), True, id="raised request"),
+        pytest.param(deployment("web", memory(100, 1000)), False, id="with a limit"),
+        pytest.param(deployment("web", memory(464)), False, id="no edit"),
+        pytest.param(deployment() + NAMESPACE, False, id="Namespace in Git"),
+        pytest.param(
+            deployment() + NAMESPACE + deployment("api", memory(100), "lab"),
+            False,
+            id="only another namespace is unknown",
+        ),
+    ],
+)
+def test_request_without_a_limit_keeps_the_assumption_in_the_report(
+    repository, qoslint, text, is_shown
+):
+    usage = "NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\nshop web-7d9c5b6f4-x2k4p app 0m 400Mi\n"
+    repository.write({"web.yaml": text, "top.txt": usage})
+    result = qoslint("check", "--usage=top.txt", "--fix", "--unsafe-fixes")
+    assert result.returncode == 0
+    assert ("Assuming no LimitRange in namespace" in result.stdout) is is_shown

@@ -23,15 +23,14 @@ def report_assumptions(
     messages: set[str] = set()
     unbounded = []
     for cluster in clusters:
+        unbounded += list_unbounded_workloads(cluster)
         for evaluated in cluster.workloads:
             messages.update(describe_assumptions(evaluated))
             messages.update(_describe_validations(evaluated))
-            if _may_get_other_defaults(evaluated, cluster.cluster):
-                unbounded.append(evaluated)
     if about_context:
         yield about_context
     elif unbounded:
-        yield _report_missing_namespaces(unbounded)
+        yield report_no_limit_range(unbounded)
     for message in sorted(messages):
         yield Notice(message, kind=NoticeKind.ASSUMPTION)
 
@@ -58,6 +57,11 @@ def _describe_validations(evaluated: EvaluatedWorkload) -> Iterator[str]:
             yield f"{policy.name} checks resources or priority. It is assumed to accept all pods."
 
 
+def list_unbounded_workloads(cluster: EvaluatedCluster) -> list[EvaluatedWorkload]:
+    """Return the workloads that lack a limit only if no LimitRange is kept outside Git."""
+    return [item for item in cluster.workloads if _may_get_other_defaults(item, cluster.cluster)]
+
+
 def _may_get_other_defaults(evaluated: EvaluatedWorkload, cluster: Cluster) -> bool:
     """Return whether a LimitRange that is kept elsewhere, with the Namespace, would add a limit."""
     effective = evaluated.effective
@@ -79,7 +83,7 @@ def lacks_main_request(evaluated: EvaluatedWorkload) -> bool:
     return not any(MEMORY in (*block.requests, *block.limits) for block in blocks)
 
 
-def _report_missing_namespaces(workloads: Sequence[EvaluatedWorkload]) -> Notice:
+def report_no_limit_range(workloads: Sequence[EvaluatedWorkload]) -> Notice:
     """State the assumption once. It is shown without `-v` if it leaves a pod unsized."""
     names = sorted({item.stated_namespace for item in workloads})
     if len(names) > 1:

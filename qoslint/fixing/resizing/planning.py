@@ -190,10 +190,10 @@ class ResizePlanner:
 
     def find_read_fields(self, keys: Iterable[WorkloadKey]) -> dict[WorkloadKey, set[Destination]]:
         """Return the source fields that can set the amounts of some workloads."""
-        queries = set()
+        queries = []  # The order decides which of the workloads a refusal names.
         for key in keys:
             for evaluated, ref, _ in self.bounds.iter_minimums(key):
-                queries.add((key, build_query(evaluated, ref)))
+                queries.append((key, build_query(evaluated, ref)))
         found = self._find_destinations(query for _, query in queries)
         fields: dict[WorkloadKey, set[Destination]] = {}
         for key, query in queries:

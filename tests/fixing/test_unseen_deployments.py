@@ -30,6 +30,7 @@ USAGE = {"shop/web": PEAK}
 """It needs a request of 464Mi, and a limit of 528Mi."""
 SMALL, LARGE = memory(100, 200), memory(2000, 4000)
 CONFIG = ".qoslint.yaml"
+PROD_APPLICATION = argo_application("prod", {"path": "overlays/prod"})
 EU, PROD = "web/values-prod-eu.yaml", "web/values-prod.yaml"
 
 
@@ -395,3 +396,49 @@ def test_helmfile_environments_do_not_change_a_verdict(repository):
     }
     [finding] = repository.write(build_chart("{}") | REMOTES | files).check().findings
     assert "This is only a warning because the values in its secrets" in finding.help
+
+
+def build_sibling_overlays(name, kind="Kustomization"):
+    """Return an overlay for prod that includes its sibling, whose patch sizes the container."""
+    patch = deployment("web", memory(100, 1000))
+    files = {
+        "base/kustomization.yaml": "resources: [web.yaml]\n",
+        "base/web.yaml": deployment("web"),
+        f"overlays/{name}/size.yaml": patch,
+    }
+    own, included = "resources: [../../base]\n", f"resources: [../{name}]\n"
+    if kind == "Component":
+        own = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n"
+        included = f"resources: [../../base]\ncomponents: [../{name}]\n"
+    files[f"overlays/{name}/kustomization.yaml"] = f"{own}patches: [{{path: size.yaml}}]\n"
+    return files | {"overlays/prod/kustomization.yaml": included}
+
+
+def test_measured_overlay_is_patched_instead_of_the_sibling_that_it_includes(resize):
+    changed, _ = resize(build_sibling_overlays("default"), USAGE, cluster="prod")
+    assert list(changed) == ["overlays/prod/kustomization.yaml"]
+    assert "464Mi" in changed["overlays/prod/kustomization.yaml"]
+
+
+@pytest.mark.parametrize(
+    ("name", "kind", "deployers"),
+    [
+        ("common", "Kustomization", {}),
+        ("large", "Component", {}),
+        ("default", "Kustomization", REMOTES | {"argo.yaml": PROD_APPLICATION}),
+    ],
+    ids=["base", "component", "only prod is deployed"],
+)
+def test_sibling_that_is_not_deployed_alone_is_edited_in_place(resize, name, kind, deployers):
+    changed, _ = resize(build_sibling_overlays(name, kind) | deployers, USAGE, cluster="prod")
+    assert list(changed) == [f"overlays/{name}/size.yaml"]
+
+
+def test_new_amount_stays_out_of_the_unrelated_patch_of_a_component(resize):
+    files = build_sibling_overlays("slow", "Component") | {
+        "overlays/slow/size.yaml": deployment("web"),
+        "overlays/dev/kustomization.yaml": "resources: [../../base]\n",
+    }
+    changed, _ = resize(files, USAGE, cluster="prod")
+    assert list(changed) == ["overlays/prod/kustomization.yaml"]
+    assert "464Mi" in changed["overlays/prod/kustomization.yaml"]

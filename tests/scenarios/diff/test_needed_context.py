@@ -210,3 +210,33 @@ def test_snapshot_beside_a_named_configuration_applies(history, maximum, rules):
     files = {"ops/.qoslint.yaml": "{}", "ops/qoslint-snapshot.yaml": snapshot, "ops/api.yaml": POD}
     history.commit(files)
     assert {item["rule"] for item in list_errors(history, "--config=ops/.qoslint.yaml")} == rules
+
+
+def test_limit_range_still_applies_if_its_application_gets_a_remote_source(history):
+    remote = APPLICATIONS["argocd/platform.yaml"].replace(URL, "https://git.example/platform.git")
+    files = RELIANT | {"apps/quota.yaml": QUOTA}
+    del files["platform/quota.yaml"]
+    history.commit(files).commit({"argocd/platform.yaml": remote})
+    assert list_failed_rules(history) == []
+
+
+def test_remote_source_of_another_application_does_not_keep_a_limit_range(history):
+    tools = application("tools", "tools")
+    history.commit(RELIANT | {"argocd/tools.yaml": tools, "tools/class.yaml": CLASS})
+    remote = tools.replace(URL, "https://git.example/tools.git")
+    moved = {"argocd/tools.yaml": remote, "drafts/defaults.yaml": DEFAULTS}
+    history.commit(moved, "platform/defaults.yaml")
+    assert list_failed_rules(history) == ["QOS802"]
+
+
+def test_advice_about_a_limit_range_stays_out_of_the_error_about_a_class(history):
+    pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: web, namespace: shop}\n"
+    pod += "spec:\n  priorityClassName: high\n  containers: [{name: app, image: app}]\n"
+    history.commit(RELIANT | {"apps/web.yaml": pod, "platform/class.yaml": CLASS})
+    history.commit({}, "platform/class.yaml", "platform/defaults.yaml")
+
+    [about_class] = list_errors(history, "--since=HEAD~1", "--select=QOS010")
+    [about_quota] = list_errors(history, "--since=HEAD~1", "--select=QOS802")
+
+    assert "takes LimitRange" not in about_class["help"]
+    assert "takes LimitRange defaults out of the cluster" in about_quota["help"]

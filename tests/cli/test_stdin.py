@@ -69,6 +69,14 @@ kind: LimitRange
 metadata: {name: limits}
 spec: {limits: [{type: Container, max: {memory: 512Mi}}]}
 """
+SIZED_POD = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: web, namespace: shop}
+spec:
+  containers:
+    - {name: app, image: app, resources: {requests: {memory: 1Gi}}}
+"""
 
 
 def parse_findings(process):
@@ -240,6 +248,19 @@ def test_missing_separator_that_loses_a_workload_is_an_error(qoslint):
 def test_missing_separator_that_loses_no_workload_passes(qoslint):
     stream = CLEAN_STREAM.replace("---\n# Source: web/templates/deployment.yaml\n", "")
     assert qoslint("check", "-", input=stream).returncode == 0
+
+
+@pytest.mark.parametrize(
+    ("ending", "status"),
+    [
+        ("apiVersion: v1\nkind: Pod\n", 0),
+        (SIZED_POD, 0),
+        (SIZED_POD.replace("name: web", "name: other"), 1),
+    ],
+    ids=["type", "whole object", "other object"],
+)
+def test_piped_object_may_repeat_itself(qoslint, ending, status):
+    assert qoslint("check", "-", input=SIZED_POD + ending).returncode == status
 
 
 def test_a_stream_that_does_not_join_the_selected_cluster_is_an_error(qoslint, repository):

@@ -57,6 +57,13 @@ def test_values_file_goes_only_to_a_chart_of_the_stated_name(repository, file, n
     assert is_paired_with_local_chart(repository, files) is expected
 
 
+@pytest.mark.parametrize("file", ["skaffold.yaml", "helmfile.yaml.gotmpl"])
+@pytest.mark.parametrize(("name", "expected"), [("redis", False), ("web", True)])
+def test_comment_after_the_name_of_a_chart_changes_nothing(repository, file, name, expected):
+    files = {f"infra/{file}": RELEASES[file] % f"{name} # pinned"}
+    assert is_paired_with_local_chart(repository, files) is expected
+
+
 def test_release_without_a_stated_name_keeps_every_chart_a_candidate(repository):
     files = {"infra/a.tf": TERRAFORM % '"redis"', "infra/b.tf": TERRAFORM % "var.chart"}
     assert is_paired_with_local_chart(repository, files)

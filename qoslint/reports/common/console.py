@@ -56,6 +56,8 @@ class Column:
     header: str
     justify: Literal["left", "right"] = "left"
     shrink: int = 0
+    hide: int = 0
+    """If a report leaves out columns to fit, the highest goes first. One with 0 always stays."""
     has_names: bool = False
     """Whether to cut the cells in the middle and keep them distinct, instead of at the end."""
     hidden_names: tuple[str, ...] = ()

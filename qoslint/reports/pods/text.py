@@ -6,7 +6,7 @@ import csv
 import io
 from collections import Counter
 from dataclasses import replace
-from operator import itemgetter
+from operator import attrgetter, itemgetter
 
 from qoslint.cluster.admission.cluster_evaluation import SHORT_KIND_NAMES
 from qoslint.core.escaping import escape_hidden
@@ -17,8 +17,6 @@ from qoslint.reports.common.prose import Variants, infer_variant, label_places, 
 from qoslint.reports.pods.document import QOS_VALUES, PodRow, PodsDocument
 
 _ROLES: dict[str, Role] = {"Guaranteed": "good", "BestEffort": "warning", "Rejected": "error"}
-_OPTIONAL_COLUMNS = ("FILE", "PRIORITYCLASS", "REPLICAS", "SOURCE", "CPU", "MEMORY", "PRIO", "OOM")
-"""The columns to hide, in this order, until the table fits the terminal."""
 _TEMPLATE_KINDS = ("WorkflowTemplate", "ClusterWorkflowTemplate", "Task", "ClusterTask", "Pipeline")
 """The kinds that have a pod for each step, which only a run completes."""
 _REASON = Column("REASON", shrink=3, min_width=len("no requests or limits"), wraps=True)
@@ -37,7 +35,7 @@ def render_pods(document: PodsDocument, style: Style, *, wide: bool = False) -> 
     rows = [_build_cells(pod, wide=wide) for pod in pods]
     identities = Counter(map(_get_identity, pods))
     if len(identities) < len(pods):
-        rows = _prepend_column("SOURCE", [pod["target"] for pod in pods], rows)
+        rows = _prepend_column("SOURCE", [pod["target"] for pod in pods], rows, hide=5)
     if any(pod["memoryPeak"] for pod in pods):
         rows = [_add_memory_usage(row, pod) for row, pod in zip(rows, pods, strict=True)]
     has_clusters = len({pod["cluster"] for pod in pods}) > 1
@@ -126,9 +124,9 @@ def _choose_hidden_columns(
         "OOM": all(pod["minOomScoreAdj"] is None for pod in pods if pod["qos"] == "Burstable"),
         "PRIO": not any(pod["priority"] for pod in pods),
     }
-    headers = {column.header for column in rows[0]}
-    order = dict.fromkeys((*filter(is_empty.get, is_empty), *_OPTIONAL_COLUMNS))
-    optional = [header for header in order if header in headers]
+    columns = sorted(rows[0], key=attrgetter("hide"), reverse=True)
+    empty = [header for header in is_empty if is_empty[header]]
+    optional = dict.fromkeys([*empty, *(column.header for column in columns if column.hide)])
 
     longest_reason = max(len(pod["reason"]) for pod in pods)
     excess = max(longest_reason - _REASON.min_width, 0)
@@ -151,9 +149,9 @@ def _describe_hidden_cells(rows: list[dict[Column, Cell]], hidden: list[str]) ->
 
 
 def _prepend_column(
-    header: str, values: list[str], rows: list[dict[Column, Cell]]
+    header: str, values: list[str], rows: list[dict[Column, Cell]], hide: int = 0
 ) -> list[dict[Column, Cell]]:
-    column = Column(header, shrink=2, has_names=True)
+    column = Column(header, shrink=2, hide=hide, has_names=True)
     return [{column: value, **row} for value, row in zip(values, rows, strict=True)]
 
 
@@ -169,16 +167,16 @@ def _build_cells(pod: PodRow, *, wide: bool) -> dict[Column, Cell]:
         Column("NAMESPACE", shrink=1, has_names=True): pod["namespace"],
         Column("WORKLOAD", shrink=2, has_names=True, min_width=20, overflows=True): name,
         Column("QOS"): styled(pod["qos"], _ROLES.get(pod["qos"], "")),
-        Column("PRIO", "right"): _format_optional(pod["priority"]),
-        Column("OOM", "right"): _format_optional(low) if low == high else f"{low}..{high}",
+        Column("PRIO", "right", hide=2): _format_optional(pod["priority"]),
+        Column("OOM", "right", hide=1): _format_optional(low) if low == high else f"{low}..{high}",
     }
     if wide:
         cells |= {
-            Column("REPLICAS", "right"): _format_optional(pod["replicas"]),
-            Column("CPU", "right"): _format_optional(pod["cpuRequest"]),
-            Column("MEMORY", "right"): _format_optional(pod["memoryRequest"]),
-            Column("PRIORITYCLASS"): _format_optional(pod["priorityClassName"]),
-            Column("FILE"): pod["file"],
+            Column("REPLICAS", "right", hide=6): _format_optional(pod["replicas"]),
+            Column("CPU", "right", hide=4): _format_optional(pod["cpuRequest"]),
+            Column("MEMORY", "right", hide=3): _format_optional(pod["memoryRequest"]),
+            Column("PRIORITYCLASS", hide=7): _format_optional(pod["priorityClassName"]),
+            Column("FILE", hide=8): pod["file"],
         }
     return {**cells, _REASON: pod["reason"]}
 

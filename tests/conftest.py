@@ -19,7 +19,6 @@ from qoslint.api import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.core.system import process
-from qoslint.git.branches import CI_REVISION_VARIABLES
 from qoslint.project import plugin_loader
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
@@ -44,6 +43,8 @@ BUILTIN_PLUGINS = load_builtin_plugins()
 _SCRUBBED_VARIABLES = (
     *("CI", "NO_COLOR", "FORCE_COLOR", "COLUMNS", "TZ", "GITHUB_WORKSPACE"),
     *("QOSLINT_ALLOW_HOSTS", "QOSLINT_CACHE_DIR", "QOSLINT_CONFINEMENT", "QOSLINT_DEBUG"),
+    *("GITHUB_BASE_REF", "GITHUB_REF_NAME", "CI_COMMIT_REF_NAME", "CI_DEFAULT_BRANCH"),
+    *("CI_EXTERNAL_PULL_REQUEST_TARGET_BRANCH_NAME", "CI_MERGE_REQUEST_TARGET_BRANCH_NAME"),
 )
 _CACHE_IDS = itertools.count()
 # Unless these files are named, Git reads them from ~/.config/git.
@@ -104,7 +105,7 @@ def isolate_git(tmp_path_factory):
 
 @pytest.fixture(autouse=True)
 def scrubbed_environment(monkeypatch, tmp_path_factory):
-    for name in (*_SCRUBBED_VARIABLES, *CI_REVISION_VARIABLES):
+    for name in _SCRUBBED_VARIABLES:
         monkeypatch.delenv(name, raising=False)
     # Under `pytest -n0`, readline sets this for child processes, but not in `os.environ`.
     os.unsetenv("COLUMNS")

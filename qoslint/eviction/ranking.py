@@ -58,8 +58,6 @@ _VICTIM_BOUNDS = RankBoundKind.VICTIM_EARLIEST, RankBoundKind.VICTIM_LATEST
 class GrowthImpact(NamedTuple):
     """The evictions that one pod can cause when it alone grows."""
 
-    trigger_usage: int | None
-    """The smallest usage that meets the threshold; None if the pod cannot meet it alone."""
     prefix_length: int
     """The number of leading pods that may be evicted first, possibly including this one."""
     victim_count: int
@@ -177,14 +175,14 @@ class _BaselineOrder:
         position = self._positions.get(index, len(self.pods))
         usage = None if growth is None else self._candidate_set.baseline[index] + growth
         if usage is None or usage > self._candidate_set.max_usages[index]:
-            return GrowthImpact(None, 0, 0, position)
+            return GrowthImpact(0, 0, position)
         if candidate.critical:
             prefix_length = len(self.pods)
         else:
             key = self._get_key(usage, candidate.request.nanos, candidate.priority)
             prefix_length = bisect_right(self._keys, key)
         victim_count = prefix_length - 1 if position < prefix_length else prefix_length
-        return GrowthImpact(usage, prefix_length, victim_count, position)
+        return GrowthImpact(prefix_length, victim_count, position)
 
 
 class DecidingKey(StrEnum):

@@ -99,12 +99,10 @@ def test_best_effort_pod_is_victim_of_pod_within_request():
         make_candidate_set(pods), Signal.MEMORY, compute_pressure_range(1100, 100, UsageRange(0, 0))
     )
     # Without growth 901 is used, and the threshold is met by 1001.
-    assert [entry.trigger_usage for entry in result.impacts] == [500, None, None]
-    assert tuple(result.iter_victims(0)) == ()
+    assert [tuple(result.iter_victims(index)) for index in range(3)] == [(), (), ()]
     result = analyze_bystanders(
         make_candidate_set(pods), Signal.MEMORY, compute_pressure_range(1000, 100, UsageRange(0, 0))
     )
-    assert [entry.trigger_usage for entry in result.impacts] == [400, 1, 500]
     assert [tuple(result.iter_victims(index)) for index in range(3)] == [(1, 2), (), (1, 0)]
 
 

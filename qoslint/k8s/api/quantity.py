@@ -18,7 +18,6 @@ from qoslint.k8s.gocompat.integers import (
     divide_away_from_zero,
     rescale_decimal,
     rescale_int64,
-    scale_up_int64,
     to_canonical_base10,
     to_canonical_base1024,
     wrap_int32,
@@ -90,7 +89,7 @@ class QuantityFormat(StrEnum):
 class Quantity:
     """An exact number of billionths, with Kubernetes' formatting and precision state.
 
-    Equality includes the representation: `1` and `1000m` are not equal. Compare values by `nanos`.
+    Equality includes the representation: `1` and `1000m` are not equal. Compare with `exceeds`.
     """
 
     nanos: int
@@ -141,12 +140,6 @@ class Quantity:
         if self.arbitrary_precision:
             return rescale_decimal(self._unscaled, self.scale, target_scale)
         return rescale_int64(self._unscaled, self.scale, target_scale)
-
-    def as_int64(self) -> int | None:
-        """Return the value if it is stored as a whole int64 (`quantity.go AsInt64`)."""
-        if self.arbitrary_precision or self.scale < 0:
-            return None
-        return scale_up_int64(self._unscaled, self.scale)
 
     def canonical(self) -> str:
         """Return the canonical text (`quantity.go CanonicalizeBytes`): `1536Mi` for `1.5Gi`.

@@ -41,7 +41,7 @@ def rescale_int64(value: int, scale: int, target_scale: int) -> int:
     """
     if scale < target_scale:
         return divide_away_from_zero(value, 10 ** (target_scale - scale))
-    exact = scale_up_int64(value, scale - target_scale)
+    exact = _scale_up_int64(value, scale - target_scale)
     if exact is not None:
         return exact
     # `math.go positiveScaleInt64` multiplies once for these scales, and the product wraps; for
@@ -53,7 +53,7 @@ def rescale_int64(value: int, scale: int, target_scale: int) -> int:
     )
 
 
-def scale_up_int64(value: int, digits: int) -> int | None:
+def _scale_up_int64(value: int, digits: int) -> int | None:
     """Return `value * 10**digits`, or None on overflow (`math.go positiveScaleInt64`)."""
     if digits == 0:
         return value

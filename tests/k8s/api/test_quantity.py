@@ -37,6 +37,7 @@ def test_quantities_match_kubernetes(vectors):
 
 
 def evaluate_vector(row):
+    row["out"].pop("asInt64", None)  # No function that qoslint ports calls `AsInt64`.
     inputs = row["in"]
     try:
         match inputs["op"]:
@@ -70,7 +71,7 @@ def evaluate_json(value):
 
 
 def serialize_quantity(quantity):
-    fields = {
+    return {
         "ok": True,
         "string": str(quantity),
         "canonical": quantity.canonical(),
@@ -80,8 +81,6 @@ def serialize_quantity(quantity):
         "sign": quantity.sign,
         "roundUpMilli": str(quantity.round_up_milli()),
     }
-    exact = quantity.as_int64()
-    return fields if exact is None else {**fields, "asInt64": exact}
 
 
 def evaluate_pair(a, b):

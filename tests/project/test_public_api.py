@@ -2,6 +2,7 @@
 
 import doctest
 import gc
+import json
 import subprocess
 import sys
 import weakref
@@ -11,6 +12,7 @@ import pytest
 
 import qoslint
 from qoslint.core.schema import validate_json
+from qoslint.source.document import Document
 
 ROOT = Path(__file__).parents[2]
 POD = """\
@@ -71,6 +73,24 @@ def test_no_cache_keeps_the_pods_of_a_finished_run(repository):
     gc.collect()  # This frees the project, which empties the caches.
     gc.collect()
     assert [reference() for reference in references] == [None, None]
+
+
+def test_no_cache_keeps_the_kustomizations_of_a_finished_run(repository):
+    patch = "kind: Pod\nmetadata: {name: web}\nspec: {priorityClassName: kept-too-long}\n"
+    kustomization = {"resources": ["pod.yaml"], "patches": [{"patch": f"apiVersion: v1\n{patch}"}]}
+    repository.write({"pod.yaml": POD, "kustomization.yaml": json.dumps(kustomization)}).commit()
+
+    def list_documents():
+        documents = (item for item in gc.get_objects() if isinstance(item, Document))
+        return [item.source.path for item in documents if "kept-too-long" in item.source.text]
+
+    project = qoslint.load(repository.root)
+    project.check()
+    assert "kustomization.yaml" in list_documents()
+    del project
+    gc.collect()  # This frees the project, which empties the caches.
+    gc.collect()
+    assert list_documents() == []
 
 
 def test_report_shows_that_no_chart_renders(repository):

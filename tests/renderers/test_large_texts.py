@@ -1,6 +1,5 @@
 """The work for texts of several megabytes, such as CRDs and dashboards."""
 
-import re
 from types import SimpleNamespace
 
 import pytest
@@ -11,27 +10,41 @@ from qoslint.renderers.kustomize import documents
 from qoslint.renderers.kustomize.patching import markers
 from qoslint.source.masking import secret_lines
 
-# The engine skips ahead to a literal, and a lookahead for a set costs one comparison. Python does
-# not count the steps of a search, so the test reads the start of the pattern instead.
-CHEAP_START = re.compile(r"[\w#]|\(\?=\[")
+# The patterns that search large texts start with a literal, and only then look behind it.
+NESTED_KEYS = """\
+apiVersion: v1
+data:
+  manifest: |
+    apiVersion: apps/v1
+    kind: Secret
+    metadata:
+      name: inner
+kind: ConfigMap
+metadata:
+  name: outer
+"""
+
+
+@pytest.mark.parametrize("scan", [documents.scan_source_id, documents.scan_built_id])
+def test_only_keys_at_the_start_of_a_line_identify_an_object(scan):
+    assert tuple(scan(NESTED_KEYS)) == ("", "ConfigMap", "", "outer")
+
+
+def test_only_a_marker_at_the_start_of_a_line_is_removed():
+    marker = f"{markers._PREFIX}1: x\n"
+    assert markers.remove_markers(f"{marker}data: |\n  {marker}") == f"data: |\n  {marker}"
+
+
+@pytest.mark.parametrize(("key", "lines"), [("kind", {3}), ("subkind", set())])
+def test_only_the_whole_key_kind_marks_a_secret(key, lines):
+    assert secret_lines.find_secret_lines(f"{key}: Secret\ndata:\n  a: b\n") - {2} == lines
 
 
 @pytest.mark.parametrize(
-    ("module", "name"),
-    [
-        (documents, "_API_VERSION"),
-        (documents, "_METADATA"),
-        (documents, "_BUILT_METADATA"),
-        (documents, "_BUILT_KIND"),
-        (markers, "_MARKER_LINE"),
-        (parsing, "_COMMENT"),
-        (parsing, "_SETTING_KEY"),
-        (parsing, "_DATA_SETTING"),
-        (secret_lines, "_SECRET_KIND"),
-    ],
+    "text", ["limits: {cpu: 1}", "requests:\n  memory: 1Gi", "priorityClassName: high"]
 )
-def test_pattern_tests_its_first_character_first(module, name):
-    assert CHEAP_START.match(getattr(module, name).pattern)
+def test_setting_in_the_data_of_a_config_map_is_found_outside_comments(text):
+    assert parsing.find_data_settings({"data": {"a": text, "b": f"# {text}"}}) == {"a": False}
 
 
 @pytest.mark.parametrize(

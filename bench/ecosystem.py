@@ -9,10 +9,10 @@ model-labelled verdicts in ecosystem.json:
     true         the deployer or the API server fails too; it may be a warning, but not missing
     false        they accept it
     irrelevant   it is broken as written, but is not deployed that way
-    incomplete   it appears only in a copy that lacks large files
 
 `clusters` in ecosystem.json has the number of pods in each cluster or environment of a repository.
-The script prints each number that differs in the report of the new version.
+The script prints each number that differs in the report of the new version. With `null`, the
+numbers are not known, and are not compared.
 
 The exit status is 1 if a run or a clone fails, if such a number differs, or if an error is false,
 is lost or has no verdict.
@@ -149,7 +149,9 @@ def count_pods(report: _Json) -> Counter[str]:
 
 def iter_cluster_differences(entry: _Json, report: _Json) -> Iterator[str]:
     """Yield a line for each cluster that has another number of pods than the entry records."""
-    recorded, found = Counter(entry.get("clusters", {})), count_pods(report)
+    if (numbers := entry.get("clusters", {})) is None:
+        return
+    recorded, found = Counter(numbers), count_pods(report)
     for name in sorted(recorded.keys() | found.keys()):
         if found[name] != recorded[name]:
             yield f"the number of pods in {name} is {found[name]}, not {recorded[name]}"

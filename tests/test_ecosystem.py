@@ -54,6 +54,7 @@ def test_new_error_fails_until_it_has_a_verdict(compare):
     ):
         assert line in result.stdout
     assert compare(clusters={"default": 2}, errors=[REJECTED]).returncode == 0
+    assert compare(clusters=None, errors=[REJECTED]).returncode == 0
 
 
 @pytest.mark.parametrize(

@@ -30,6 +30,7 @@ def main() -> None:
     parser.add_argument("path", help="one component of it")
     parser.add_argument("file", help="a manifest in it, to check on its own")
     parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--deployments", type=int, default=10_000, help="the size of the last row")
     parser.add_argument("--cache", type=Path, help="a directory in which to keep both caches")
     options = parser.parse_args()
     print("| Input | This version | Other version | Speed-up |\n| --- | --- | --- | --- |")
@@ -42,9 +43,8 @@ def main() -> None:
         file = copy / options.file
         single = write_files(root / "single", {"a.yaml": file.read_text("utf-8")})
         compare("One plain file", single, options, "a.yaml")
-        compare(
-            "10,000 Deployments", write_files(root / "many", generate_plain_files(10_000)), options
-        )
+        many = write_files(root / "many", generate_plain_files(options.deployments))
+        compare(f"{options.deployments:,} Deployments", many, options)
 
 
 if __name__ == "__main__":

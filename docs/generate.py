@@ -366,7 +366,8 @@ def _copy_repository_address() -> Iterator[tuple[Path, str]]:
         r"(github\.com/|uses: |--repo )[\w-]+/qoslint\b|^( +)[\w-]+/qoslint(?=:)", re.MULTILINE
     )
     image = re.compile(r"(?<=ghcr\.io/)[\w-]+/qoslint\b")  # Its name must be in lower case.
-    for pattern in ("*.md", "docs/guides/*.md", "docs/workflows/**/*.yml", ".github/zizmor.yml"):
+    pages = ("*.md", "docs/*.md", "docs/guides/*.md")
+    for pattern in (*pages, "docs/workflows/**/*.yml", ".github/zizmor.yml"):
         for path in sorted(ROOT.glob(pattern)):
             text, count = mention.subn(rf"\g<1>\g<2>{name}", path.read_text("utf-8"))
             text, image_count = image.subn(name.lower(), text)

@@ -35,7 +35,7 @@ from qoslint.cluster.manifests.quantities import (
 )
 from qoslint.cluster.manifests.resource_blocks import find_resource_blocks
 from qoslint.cluster.manifests.workloads import Workload
-from qoslint.cluster.membership.assignment import ClusterRouter
+from qoslint.cluster.membership.router import ClusterRouter
 from qoslint.cluster.scopes import is_scope_object
 from qoslint.cluster.spec import ClusterSpec
 from qoslint.core.fields import as_mapping, get_field, iter_children

@@ -27,7 +27,7 @@ from qoslint.cluster.manifests.kinds import WorkloadKind
 from qoslint.cluster.manifests.main_container import find_main_container
 from qoslint.cluster.manifests.objects import KubeObject, truncate_label
 from qoslint.cluster.manifests.workloads import Workload
-from qoslint.cluster.membership.assignment import ClusterRouter
+from qoslint.cluster.membership.router import ClusterRouter
 from qoslint.config.loader import Config
 from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import FieldRef, Location, LostWorkloads, ObjectId

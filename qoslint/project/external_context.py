@@ -15,7 +15,7 @@ from typing import TypeVar
 from qoslint.cluster.inventory import build_inclusion_filter
 from qoslint.cluster.manifests.kinds import CONTEXT_KINDS
 from qoslint.cluster.manifests.objects import iter_objects
-from qoslint.cluster.membership.assignment import ClusterRouter
+from qoslint.cluster.membership.router import ClusterRouter
 from qoslint.cluster.spec import list_mutator_kinds
 from qoslint.config.loader import Config
 from qoslint.core.errors import UsageError

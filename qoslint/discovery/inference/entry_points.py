@@ -15,6 +15,7 @@ from __future__ import annotations
 import posixpath
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from enum import StrEnum
 from typing import NamedTuple
 
 from qoslint.discovery.inference.flux_clusters import (
@@ -34,12 +35,32 @@ from qoslint.source.path_roles import SAMPLE_ROLES, PathRole
 _UNUSED_REASON = "it deploys only its own directory, and no cluster refers to it"
 
 
+class UnusedCause(StrEnum):
+    """Why a file with a deployer is applied to no cluster."""
+
+    OMITTED = "omitted"
+    """The build of a directory around it does not include it."""
+    GUESSED = "guessed"
+    """Its name or its place suggests that nobody applies it."""
+    NO_CLUSTER = "no-cluster"
+    """Nothing shows to which cluster it is applied."""
+
+
+class UnusedEntry(NamedTuple):
+    """The reason why an entry point is not active."""
+
+    cause: UnusedCause
+    reason: str = ""
+    """If the report counts the file as left out, a clause that follows "because"."""
+    directory: str = ""
+    """For an omitted file, the directory whose build omits it."""
+
+
 class EntryPoints(NamedTuple):
-    """The active entry points, and the entry points that a guess leaves out."""
+    """The active entry points, and the reason for each of the others."""
 
     active: Entries
-    left_out: Mapping[Route, str]
-    """The reason for each entry point, as a clause that follows "because"."""
+    unused: Mapping[Route, UnusedEntry]
 
 
 def select_entry_points(
@@ -49,12 +70,20 @@ def select_entry_points(
 
     `parents` has, for each file that a failed build would have deployed, the routes of such builds.
     """
-    enabled = _drop_omitted_entries(_drop_unlisted_applications(entries, parents))
-    left_out = _find_samples(enabled, variants)
-    real = {entry: targets for entry, targets in enabled.items() if entry not in left_out}
-    left_out |= dict.fromkeys(_find_unused_kustomizations(real, variants), _UNUSED_REASON)
-    active = {entry: targets for entry, targets in real.items() if entry not in left_out}
-    return EntryPoints(active, left_out)
+    unused: dict[Route, UnusedEntry] = {}
+
+    def list_remaining() -> Entries:
+        return {entry: targets for entry, targets in entries.items() if entry not in unused}
+
+    for entry, directory in _find_unlisted_applications(entries, parents).items():
+        unused[entry] = UnusedEntry(UnusedCause.OMITTED, directory=directory)
+    for entry, directory in _find_omitted_entries(list_remaining()).items():
+        unused[entry] = UnusedEntry(UnusedCause.OMITTED, directory=directory)
+    for entry, reason in _find_samples(list_remaining(), variants).items():
+        unused[entry] = UnusedEntry(UnusedCause.GUESSED, reason)
+    for entry in _find_unused_kustomizations(list_remaining(), variants):
+        unused[entry] = UnusedEntry(UnusedCause.GUESSED, _UNUSED_REASON)
+    return EntryPoints(list_remaining(), unused)
 
 
 def _find_samples(entries: Entries, variants: VariantIndex) -> dict[Route, str]:
@@ -96,14 +125,14 @@ def _describe_shape(path: str) -> str:
     return f"*/{rest.replace(name, '*')}"
 
 
-def _drop_unlisted_applications(
+def _find_unlisted_applications(
     entries: Entries, parents: Mapping[Route, Sequence[Route]]
-) -> Entries:
-    """Drop the Applications that the kustomization of a self-managed Argo CD leaves out.
+) -> dict[Route, str]:
+    """Map each Application that a self-managed Argo CD leaves out to the directory of that build.
 
         argocd/kustomization.yaml   lists apps/argocd.yaml and apps/web.yaml
         argocd/apps/argocd.yaml     deploys argocd/
-        argocd/apps/old.yaml        dropped: beside a listed Application, but not listed
+        argocd/apps/old.yaml        omitted: beside a listed Application, but not listed
         argocd/apps/root.yaml       kept: declares other Applications, so is applied by hand
 
     `parents` has, for each file that a failed build would have deployed, the routes of such builds.
@@ -123,15 +152,13 @@ def _drop_unlisted_applications(
     listed_directories = set(map(posixpath.dirname, listed))
     failed_roots = {route.file for routes in parents.values() for route in routes}
 
-    kept = {}
+    unlisted = {}
     for entry, targets in entries.items():
-        is_unlisted = (
-            posixpath.dirname(entry.file) in listed_directories
-            and find_enclosing(entry.file, built) is not None
-        )
-        if not is_unlisted or entry.file in failed_roots or not _is_leaf(entry, targets):
-            kept[entry] = targets
-    return kept
+        if posixpath.dirname(entry.file) in listed_directories and entry.file not in failed_roots:
+            directory = find_enclosing(entry.file, built)
+            if directory is not None and _is_leaf(entry, targets):
+                unlisted[entry] = directory
+    return unlisted
 
 
 def _is_leaf(entry: Route, targets: Sequence[Target]) -> bool:
@@ -144,8 +171,8 @@ def _is_leaf(entry: Route, targets: Sequence[Target]) -> bool:
     )
 
 
-def _drop_omitted_entries(entries: Entries) -> Entries:
-    """Drop the files that a deployed kustomization in a parent directory leaves out.
+def _find_omitted_entries(entries: Entries) -> dict[Route, str]:
+    """Map each file that a deployed kustomization in a parent directory omits to that directory.
 
     If the deployed apps/kustomization.yaml listed apps/web/ks.yaml, ks.yaml would be an input of
     the build. So ks.yaml looks like an entry point only because its line is missing.
@@ -156,15 +183,15 @@ def _drop_omitted_entries(entries: Entries) -> Entries:
             if directory := _find_deciding_overlay(target, entry):
                 deploying_files[directory].add(entry.file)
 
-    enabled = {}
+    omitted = {}
     for entry, targets in entries.items():
-        has_bootstrap = any(target.name == BOOTSTRAP_NAME for target in targets)
-        is_omitted = any(
-            deploying_files[parent] - {entry.file} for parent in iter_parents(entry.file)
-        )
-        if has_bootstrap or not is_omitted:
-            enabled[entry] = targets
-    return enabled
+        if any(target.name == BOOTSTRAP_NAME for target in targets):
+            continue
+        for parent in iter_parents(entry.file):
+            if deploying_files[parent] - {entry.file}:
+                omitted[entry] = parent
+                break
+    return omitted
 
 
 def _find_deciding_overlay(target: Target, entry: Route) -> str:

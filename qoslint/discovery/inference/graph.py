@@ -20,7 +20,7 @@ from itertools import chain
 from types import MappingProxyType
 from typing import NamedTuple
 
-from qoslint.discovery.inference.entry_points import select_entry_points
+from qoslint.discovery.inference.entry_points import UnusedCause, UnusedEntry, select_entry_points
 from qoslint.discovery.inference.flux_clusters import (
     find_flux_clusters,
     find_synced_directory,
@@ -44,8 +44,10 @@ from qoslint.source.document import Route
 from qoslint.source.files.paths import PathSet, find_enclosing, iter_parents
 from qoslint.source.path_roles import UNUSED_ROLES
 
-_ARGO_KINDS = frozenset({"Application", "ApplicationSet"})
-_NO_HOME_REASON = "it is outside the directories that the Flux clusters sync"
+ARGO_KINDS = frozenset({"Application", "ApplicationSet"})
+_NO_HOME = UnusedEntry(
+    UnusedCause.NO_CLUSTER, "it is outside the directories that the Flux clusters sync"
+)
 
 
 class DeploymentGraph(NamedTuple):
@@ -70,8 +72,10 @@ class DeploymentGraph(NamedTuple):
     variants: VariantIndex = VariantIndex()
     guessed: frozenset[str] = frozenset()
     """The clusters whose name or members rest on the names of directories."""
-    left_out: Mapping[Route, str] = MappingProxyType({})
-    """The entry points that a guess takes for unused, each with the reason."""
+    unused: Mapping[Route, UnusedEntry] = MappingProxyType({})
+    """The entry points that are applied to no cluster, each with the reason."""
+    failed_parents: Mapping[Route, Sequence[Route]] = MappingProxyType({})
+    """For each file that a failed build would have deployed, the routes of such builds."""
     deployments: Mapping[str, Collection[Route]] = MappingProxyType({})
     """For each directory that deployers name, the ends of their routes."""
     listed_routes: frozenset[Route] = frozenset()
@@ -105,7 +109,7 @@ class DeploymentGraph(NamedTuple):
 
     def list_left_out(self) -> list[LeftOut]:
         """Return the entry points that a guess takes for unused, except configured files."""
-        reasons = {route.file: reason for route, reason in self.left_out.items()}
+        reasons = {route.file: item.reason for route, item in self.unused.items() if item.reason}
         return [
             LeftOut(LeftOutKind.ENTRY_POINT, file, reason)
             for file, reason in reasons.items()
@@ -162,7 +166,7 @@ def build_graph(
             parents[entry] = routes
         elif entry.file not in failed.abandoned:
             candidates[entry] = group
-    active, left_out = select_entry_points(candidates, parents, variants)
+    active, unused = select_entry_points(candidates, parents, variants)
 
     listed = frozenset(target.route for target in targets if target.listed.path)
     graph = DeploymentGraph(variants=variants, deployments=deployments, listed_routes=listed)
@@ -172,7 +176,9 @@ def build_graph(
         graph = _add_entry_points(graph, active, options.declared_clusters)
         graph = _add_destinations(graph, entries, parents, failed)
         homeless = (entry for entry in active if not graph.find_clusters(entry))
-        graph = graph._replace(left_out=dict.fromkeys(homeless, _NO_HOME_REASON) | dict(left_out))
+        graph = graph._replace(
+            unused=dict.fromkeys(homeless, _NO_HOME) | dict(unused), failed_parents=parents
+        )
         graph = graph._replace(managed=PathSet.from_paths(_iter_managed(graph, targets)))
     return graph._replace(configured=graph.drop_entry_directories(options.cluster_paths))
 
@@ -306,7 +312,7 @@ def _is_local_deployment(target: Target) -> bool:
 
     A HelmRelease does not count, because plain repositories often have one among their manifests.
     """
-    return target.directory is not None and target.deployer in {*_ARGO_KINDS, "Kustomization"}
+    return target.directory is not None and target.deployer in {*ARGO_KINDS, "Kustomization"}
 
 
 def _index_servers(registered: Iterable[ArgoCluster]) -> dict[str, str]:
@@ -323,7 +329,7 @@ def _iter_home_clusters(
 ) -> Iterator[tuple[Route, GraphCluster]]:
     """Yield each entry point that is applied to a cluster, with that cluster."""
     names = name_separate_roots(entries)
-    has_argo = any(item.deployer in _ARGO_KINDS for group in entries.values() for item in group)
+    has_argo = any(item.deployer in ARGO_KINDS for group in entries.values() for item in group)
     for entry in sorted(entries):
         targets = entries[entry]
         directory = find_synced_directory(targets)
@@ -333,7 +339,7 @@ def _iter_home_clusters(
         deployers = {target.deployer for target in targets}
         if directory is not None:
             yield entry, flux[directory]
-        elif deployers & _ARGO_KINDS:
+        elif deployers & ARGO_KINDS:
             evidence = ClusterEvidence.from_entry_point("Argo CD", entry.file)
             yield entry, GraphCluster(name or hub, evidence, bool(name))
         elif not flux and ("Kustomization" in deployers or not has_argo):

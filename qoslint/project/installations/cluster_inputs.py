@@ -14,7 +14,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
-from qoslint.cluster.membership.assignment import ClusterRouter
+from qoslint.cluster.membership.router import ClusterRouter
 from qoslint.config.loader import Config
 from qoslint.discovery.targets import Plan
 from qoslint.renderers.kustomize.references import walk_includes

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.membership.assignment import ClusterRouter
+from qoslint.cluster.membership.router import ClusterRouter
 from qoslint.cluster.names import STANDALONE, describe_place, is_users_name
 from qoslint.config.loader import Config
 from qoslint.core.fields import Fields, as_mapping

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import posixpath
 from collections.abc import Container, Iterable, Sequence
 from typing import Literal, TypedDict
 
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.core.grouping import group_by
 from qoslint.discovery.targets import TargetStatus
+from qoslint.reports.placement.reasons import PlacementReasons
+from qoslint.reports.placement.records import PlacementJson
 
 
 class TargetEntry(TypedDict):
@@ -20,6 +24,8 @@ class TargetEntry(TypedDict):
     """Whether the target was fully rendered."""
     reason: str | None
     """The reason why the target was not fully rendered."""
+    placement: PlacementJson
+    """What deploys it, and what puts it here. For a directory of manifests, its first file."""
 
 
 class ClusterEntry(TypedDict):
@@ -49,7 +55,7 @@ class ClustersDocument(TypedDict):
 
 
 def build_clusters_document(
-    clusters: Sequence[Cluster], targets: Sequence[TargetStatus]
+    clusters: Sequence[Cluster], targets: Sequence[TargetStatus], reasons: PlacementReasons
 ) -> ClustersDocument:
     """List the clusters by name with their targets, followed by the variants."""
     routes = {target.route for target in targets}
@@ -57,6 +63,7 @@ def build_clusters_document(
     entries = []
     for cluster in sorted(clusters, key=lambda item: (item.variant is not None, item.name)):
         reached = set(filter(cluster.contains, routes))
+        own = [target for target in targets if target.route in reached]
         entry = ClusterEntry(
             name=cluster.name,
             standalone=cluster.variant is not None,
@@ -65,33 +72,42 @@ def build_clusters_document(
             kubernetes=str(cluster.features.version),
             workloads=len(cluster.workloads),
             targets=[
-                *_list_targets(target for target in targets if target.route in reached),
-                *_list_plain_directories(cluster, target_inputs),
+                *_list_targets(own, cluster, reasons),
+                *_list_plain_directories(cluster, target_inputs, reasons),
             ],
         )
         entries.append(entry)
     return {"schemaVersion": 1, "clusters": entries}
 
 
-def _list_targets(targets: Iterable[TargetStatus]) -> list[TargetEntry]:
+def _list_targets(
+    targets: Iterable[TargetStatus], cluster: Cluster, reasons: PlacementReasons
+) -> list[TargetEntry]:
     return [
         TargetEntry(
             name=target.name,
             entryPoint=target.route.file,
             rendered=not target.failure,
             reason=target.failure or None,
+            placement=reasons.describe_target(target, cluster),
         )
         for target in sorted(targets, key=lambda target: (target.name, target.route))
     ]
 
 
-def _list_plain_directories(cluster: Cluster, target_inputs: Container[str]) -> list[TargetEntry]:
+def _list_plain_directories(
+    cluster: Cluster, target_inputs: Container[str], reasons: PlacementReasons
+) -> list[TargetEntry]:
     """List the directories of plain manifests that no GitOps object deploys."""
-    first_files: dict[str, str] = {}
-    for obj in sorted(cluster.objects, key=lambda obj: obj.file):
-        if not obj.is_rendered and obj.file not in target_inputs:
-            first_files.setdefault(obj.target.path or ".", obj.file)
+    plain = {obj.file for obj in cluster.objects if not obj.is_rendered}
+    own = sorted(file for file in plain if file not in target_inputs)
     return [
-        TargetEntry(name=directory, entryPoint=file, rendered=True, reason=None)
-        for directory, file in first_files.items()
+        TargetEntry(
+            name=directory or ".",
+            entryPoint=files[0],
+            rendered=True,
+            reason=None,
+            placement=reasons.describe_files(files, cluster),
+        )
+        for directory, files in group_by(own, posixpath.dirname).items()
     ]

@@ -10,6 +10,7 @@ from qoslint.core.text import join_truncated
 from qoslint.reports.clusters.document import ClusterEntry, ClustersDocument
 from qoslint.reports.common.console import Block, Column, Table, join, render, styled
 from qoslint.reports.common.prose import infer_variant, label_places
+from qoslint.reports.placement.text import describe_corrections, describe_placement
 
 _COLUMNS = (
     *(Column(header, "right") for header in ("WORKLOADS", "SOURCES", "UNRENDERED")),
@@ -69,3 +70,7 @@ def _iter_details(document: ClustersDocument, labels: Mapping[str, str]) -> Iter
         for target in cluster["targets"]:
             failure = (": ", styled(target["reason"], "warning")) if target["reason"] else ()
             yield join("- ", target["name"], *failure)
+            if cluster["standalone"]:
+                yield f"  {describe_placement(target['placement'], cluster['name'])}"
+                if corrections := describe_corrections(target["placement"]):
+                    yield f"  help: {corrections}"

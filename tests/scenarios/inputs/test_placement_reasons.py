@@ -1,0 +1,330 @@
+"""Why a pod is in its cluster, and the corrections that `explain` and `clusters -v` print."""
+
+import json
+import re
+
+import pytest
+
+from qoslint.core.schema import validate_json
+from qoslint.source.document import try_load_yaml
+from tests.scenarios.inputs.builders import (
+    REMOTES,
+    app,
+    chart,
+    flux,
+    list_pods,
+    sized_pod,
+)
+
+CONFIG = ".qoslint.yaml"
+FLUX = {
+    "clusters/prod/flux-system/sync.yaml": flux("flux-system", "clusters/prod"),
+    "clusters/prod/apps.yaml": flux("apps", "apps/prod"),
+    "apps/prod/kustomization.yaml": "resources: [web.yaml]",
+    "apps/prod/web.yaml": sized_pod("web"),
+}
+WIKI = {
+    "apps/prod/wiki/kustomization.yaml": "resources: [wiki.yaml]",
+    "apps/prod/wiki/wiki.yaml": sized_pod("wiki"),
+}
+ARGO = {CONFIG: REMOTES, "argocd/web.yaml": app("web", "web"), "web/web.yaml": sized_pod("web")}
+WIKI_CHART = chart(sized_pod("wiki", "{{ .Values.size }}"), prod="size: 1Gi")
+CHARTS = "charts:\n- path: chart\n  environments:\n    prod: {values: [values-prod.yaml]}\n"
+BY_FLUX = (
+    "By Kustomization flux-system/apps (clusters/prod/apps.yaml:5), "
+    "from the entry point clusters/prod/flux-system/sync.yaml."
+)
+NO_DEPLOYER = "qoslint found no Argo CD or Flux object for it. A script may apply it."
+IN_PROD = "It is in no cluster, and its path suggests the environment prod."
+
+
+def run(history, *arguments):
+    result = history.run(*arguments)
+    assert result.exit_code == 0, result.output or result.exception
+    return result.stdout
+
+
+def explain(history, *arguments):
+    """Return the answer "Deployed" and the help."""
+    text = run(history, "explain", *arguments)
+    answer = re.search(r"^Deployed:(.*?)\n\n", text, re.M | re.S)[1]
+    return " ".join(answer.split()), " ".join(text.partition("help:")[2].split())
+
+
+@pytest.mark.parametrize(
+    ("files", "name", "expected"),
+    [
+        pytest.param(FLUX, "web", BY_FLUX, id="deployed"),
+        pytest.param(ARGO, "web", "By Application argocd/web (argocd/web.yaml:5).", id="root"),
+        pytest.param(
+            ARGO | {"more/wiki.yaml": app("wiki", "wiki"), "wiki/wiki.yaml": sized_pod("wiki")},
+            "web",
+            "By Application argocd/web (argocd/web.yaml:5). "
+            "qoslint guesses to which cluster its entry point is applied.",
+            id="guessed cluster",
+        ),
+        pytest.param(
+            FLUX | WIKI,
+            "wiki",
+            "Flux does not deploy apps/prod/wiki/kustomization.yaml, because "
+            f"apps/prod/kustomization.yaml does not list it. {IN_PROD}",
+            id="omitted overlay",
+        ),
+        pytest.param(
+            FLUX
+            | {
+                "apps/prod/kustomization.yaml": "resources: [web.yaml, team]",
+                "apps/prod/team/kustomization.yaml": "resources: [db.yaml]",
+                "apps/prod/team/db.yaml": sized_pod("db"),
+                "apps/prod/team/wiki/ks.yaml": flux("wiki", "wiki"),
+                "wiki/wiki.yaml": sized_pod("wiki"),
+            },
+            "wiki",
+            "Flux does not deploy apps/prod/team/wiki/ks.yaml, because "
+            f"apps/prod/team/kustomization.yaml does not list it. {IN_PROD}",
+            id="omitted deployer",
+        ),
+        pytest.param(
+            ARGO
+            | {
+                "argocd/web.yaml": app(
+                    "web", "web", source="directory: {recurse: true, exclude: wiki.yaml}"
+                ),
+                "web/wiki.yaml": sized_pod("wiki"),
+            },
+            "wiki",
+            "Argo CD does not deploy web/wiki.yaml, because what it deploys from web omits it.",
+            id="omitted by a pattern",
+        ),
+        pytest.param(
+            ARGO | {"examples/app.yaml": app("wiki", "wiki"), "wiki/a.yaml": sized_pod("wiki")},
+            "wiki",
+            "qoslint assumes that nothing deploys examples/app.yaml, "
+            "because its path suggests an example.",
+            id="left out",
+        ),
+        pytest.param(
+            ARGO | {"tools/wiki.yaml": sized_pod("wiki")},
+            "wiki",
+            "As far as qoslint can tell, Argo CD does not deploy tools/wiki.yaml, "
+            "but a script may.",
+            id="unreached",
+        ),
+        pytest.param(
+            FLUX | {"more/ks.yaml": flux("wiki", "wiki"), "wiki/wiki.yaml": sized_pod("wiki")},
+            "wiki",
+            "Kustomization flux-system/wiki (more/ks.yaml:5) declares it, but as far as qoslint "
+            "can tell, nothing deploys that file to a cluster.",
+            id="deployer in no cluster",
+        ),
+        pytest.param(
+            ARGO | {"argocd/web.yaml": app("web", "web", source="plugin: {name: mine}")},
+            "web",
+            "Perhaps by Application argocd/web (argocd/web.yaml), which qoslint could not render.",
+            id="deployer with a plugin",
+        ),
+        pytest.param(
+            {
+                "clusters/prod/apps.yaml": flux("apps", "web"),
+                "clusters/prod/wiki.yaml": sized_pod("wiki"),
+                "web/web.yaml": sized_pod("web"),
+            },
+            "wiki",
+            "qoslint assumes that Flux syncs clusters/prod, which contains "
+            "clusters/prod/wiki.yaml. qoslint guesses to which cluster its entry point is applied.",
+            id="no bootstrap",
+        ),
+        pytest.param({"web.yaml": sized_pod("web")}, "web", NO_DEPLOYER, id="plain"),
+        pytest.param(
+            WIKI_CHART,
+            "wiki",
+            f"{NO_DEPLOYER} It is in no cluster, and the path of chart/values-prod.yaml suggests "
+            "the environment prod.",
+            id="values file",
+        ),
+        pytest.param(
+            {
+                CONFIG: "clusters:\n- name: eu\n  paths:\n  - db\n  - web\n",
+                "db/db.yaml": sized_pod("db"),
+                "web/web.yaml": sized_pod("web"),
+            },
+            "web",
+            "It is in cluster eu, because .qoslint.yaml:5 lists web.",
+            id="listed",
+        ),
+        pytest.param(
+            ARGO | {CONFIG: REMOTES + "clusters: [{name: eu, paths: [web]}]"},
+            "web",
+            "By Application argocd/web (argocd/web.yaml:5). "
+            "It is in cluster eu, because .qoslint.yaml:2 lists web.",
+            id="listed directory",
+        ),
+        pytest.param(
+            FLUX | WIKI | {CONFIG: "clusters: [{name: eu, paths: [apps/prod/wiki]}]"},
+            "wiki",
+            "It is in cluster eu, because .qoslint.yaml:1 lists apps/prod/wiki.",
+            id="listed although omitted",
+        ),
+        pytest.param(
+            FLUX | {CONFIG: "clusters: [{name: prod}]", "tools/prod/a.yaml": sized_pod("wiki")},
+            "wiki",
+            "As far as qoslint can tell, Flux does not deploy tools/prod/a.yaml, but a script may. "
+            "It is in cluster prod, because its path suggests the environment prod, which "
+            ".qoslint.yaml:1 declares as a cluster.",
+            id="adopted",
+        ),
+        pytest.param(
+            FLUX | WIKI_CHART | {CONFIG: CHARTS},
+            "wiki",
+            "It is in cluster prod, because .qoslint.yaml:4 lists it for the environment prod.",
+            id="configured release",
+        ),
+    ],
+)
+def test_explain_says_what_deploys_a_pod(history, files, name, expected):
+    history.commit(files)
+    assert explain(history, name)[0] == expected
+
+
+def test_a_subdirectory_gets_the_same_answer(history):
+    history.commit(FLUX | WIKI)
+    assert explain(history, "wiki", "apps/prod/wiki") == explain(history, "wiki")
+
+
+def test_equal_pods_share_one_explanation_with_a_reason_for_each_cluster(history):
+    dev = {
+        "clusters/dev/flux-system/sync.yaml": flux("flux-system", "clusters/dev"),
+        "clusters/dev/apps.yaml": flux("apps", "apps/prod"),
+    }
+    history.commit(FLUX | dev)
+    in_dev = BY_FLUX.replace("clusters/prod", "clusters/dev")
+    assert explain(history, "web") == (f"For dev: {in_dev} For prod: {BY_FLUX}", "")
+
+
+def test_both_commands_have_the_reason_as_data(history):
+    history.commit(FLUX | WIKI)
+    explanation = json.loads(run(history, "explain", "wiki", "--format=json"))
+    clusters = json.loads(run(history, "clusters", "--format=json"))
+    assert [*validate_json(explanation, "explain"), *validate_json(clusters, "clusters")] == []
+
+    placement = explanation["pods"][0]["placement"]
+    assert clusters["clusters"][-1]["targets"][0]["placement"] == placement
+    assert (placement["deployment"], placement["rule"]) == ("omitted", "standalone")
+    assert placement["evidence"]["file"] == "apps/prod/kustomization.yaml"
+
+
+def test_clusters_gives_reasons_only_outside_the_real_clusters(history):
+    history.commit(FLUX | WIKI)
+    answer, advice = explain(history, "wiki")
+    text = " ".join(run(history, "clusters", "-v").split())
+    assert text.endswith(f"- apps/prod/wiki {answer} help: {advice}")
+    assert "By Kustomization" not in text
+
+
+def follow(history, sentence):
+    """Edit the configuration as one sentence of the help says."""
+    path = history.root / CONFIG
+    text = path.read_text() if path.exists() else ""
+    config = try_load_yaml(text) or {}
+    config = json.loads(json.dumps(config))
+    for match in re.finditer(r"((?:`[^`]+`(?:,| and| )*)+)to (.*?)(?:, and |\.$)", sentence):
+        values = [try_load_yaml(item) for item in re.findall(r"`([^`]+)`", match[1])]
+        if match[2] == CONFIG:
+            assert config.keys().isdisjoint(values[0])
+            config |= values[0]
+        elif key := re.match(r"the list under `(\w+)`", match[2]):
+            config[key[1]] += values
+        else:
+            line = text.splitlines()[int(match[2].rpartition(":")[2]) - 1]
+            [entry] = (i for i in config["clusters"] if re.search(rf"name: {i['name']}\b", line))
+            for value in values:
+                if match[2].startswith("the `paths`"):
+                    entry["paths"].append(value)
+                else:
+                    assert entry.keys().isdisjoint(value)
+                    entry |= value
+    history.commit({CONFIG: json.dumps(config)})
+
+
+UNDEPLOYED = {
+    "overlay": WIKI,
+    "manifest": {"jobs/wiki.yaml": sized_pod("wiki")},
+    "deployer": {"apps/prod/wiki/ks.yaml": flux("wiki", "wiki"), "wiki/a.yaml": sized_pod("wiki")},
+    "overlay with a base": {
+        "wiki/live/kustomization.yaml": "resources: [../base]",
+        "wiki/base/kustomization.yaml": "resources: [wiki.yaml]",
+        "wiki/base/wiki.yaml": sized_pod("wiki"),
+    },
+    "chart": chart(sized_pod("wiki")),
+}
+# Without its bootstrap, the cluster is a guess, which `paths` can replace.
+GUESSED = {file: text for file, text in FLUX.items() if "flux-system" not in file}
+CONFIGS = {
+    "none": "",
+    "init": None,
+    "only entry": "clusters:\n- name: prod\n",
+    "other entry": "exclude: [/x]\nclusters:\n- {name: standalone}\n",
+}
+
+
+@pytest.mark.parametrize("config", CONFIGS)
+@pytest.mark.parametrize(
+    "source",
+    [pytest.param(i, marks=() if i == "overlay" else pytest.mark.slow) for i in UNDEPLOYED],
+)
+@pytest.mark.parametrize("is_deployed", [True, False], ids=["list", "exclude"])
+def test_each_correction_works_as_printed(history, source, config, is_deployed):
+    history.commit(GUESSED | UNDEPLOYED[source] | {"jobs/job.yaml": sized_pod("job")})
+    text = run(history, "init") if config == "init" else CONFIGS[config]
+    history.commit({CONFIG: text} if text else {})
+
+    listing, _, exclusion = explain(history, "wiki")[1].partition(" If it is not deployed")
+    follow(history, listing if is_deployed else exclusion)
+
+    pods = {name: sorted(i.split()) for name, i in list_pods(history.repository).items() if i}
+    assert pods == {"prod": ["web", "wiki"] if is_deployed else ["web"], "standalone": ["job"]}
+    assert not any(item["complete"] for item in history.repository.facts()["clusters"])
+    assert history.status("check", "--require-complete", "--fail-on=error") == 0
+
+
+@pytest.mark.parametrize(
+    ("sentence", "charts", "expected"),
+    [
+        (0, "", {"prod": "web wiki", "qa": "wiki"}),
+        (1, CHARTS.replace("prod", "qa"), {"prod": "web", "qa": "wiki"}),
+        (2, "", {"prod": "web"}),
+    ],
+    ids=["list", "exclude the release", "exclude the chart"],
+)
+def test_the_corrections_for_one_release_of_a_chart(history, sentence, charts, expected):
+    history.commit(FLUX | WIKI_CHART | {"chart/values-qa.yaml": "size: 2Gi"})
+    advice = re.split(r" (?=If )", explain(history, "wiki", "--cluster=standalone/prod")[1])
+    assert ("other releases under `charts`" in advice[sentence]) is bool(charts)
+
+    history.commit({CONFIG: charts})
+    follow(history, advice[sentence])
+
+    assert {name: pods for name, pods in list_pods(history.repository).items() if pods} == expected
+    assert history.status("check", "--require-complete") == 0
+
+
+def test_an_exclusion_spares_the_base_of_a_deployed_overlay(history):
+    base = {
+        "apps/prod/kustomization.yaml": "resources: [../base]",
+        "apps/base/kustomization.yaml": "resources: [db.yaml]",
+        "apps/base/db.yaml": sized_pod("db"),
+        "apps/qa/kustomization.yaml": "resources: [../base]",
+    }
+    history.commit(FLUX | base)
+    assert '`exclude: ["/apps/qa/"]`' in explain(history, "db", "--cluster=qa")[1]
+
+
+def test_a_pod_that_two_entry_points_deploy_names_the_exclusion_of_each(history):
+    history.commit(ARGO | {"argocd/v1.yaml": app("v1", "v1"), "v1/a.yaml": sized_pod("web", "1Gi")})
+
+    first, second = explain(history, "web")[1].split(" help: ")
+    assert first.startswith("If nothing applies argocd/v1.yaml")
+    assert second.startswith("If nothing applies argocd/web.yaml")
+    follow(history, first)
+
+    assert list_pods(history.repository)["in-cluster"] == "web"

@@ -27,6 +27,10 @@ MISSING_CLASS_HELP = (
     "that file with `--context`. If an operator or another repository creates the class, set "
     "`complete: false` in the cluster's entry under `clusters` in .qoslint.yaml."
 )
+UNREADABLE_CLASS_HELP = (
+    "Write the value in the class. If a chart gets it at deploy time, give an example under `set` "
+    "in the chart's entry in .qoslint.yaml."
+)
 
 
 def report_rejection(
@@ -97,12 +101,15 @@ def report_missing_class(
         return  # QOS216 names the definition.
     elif evaluated.find_unbuilt_definer(kind, name):
         return  # The failure of that target is the one thing to fix.
-    elif any(unknown.kind == kind for unknown in unknowns):
+    elif not any(unknown.kind == kind for unknown in unknowns):
+        return
+    elif evaluated.has_unreadable_class(kind, name):
+        yield _report_unreadable_class(evaluated, kind, name, unknown_severity)
+        return
+    else:
         severity = unknown_severity
         heading = f"The {kind} of these workloads was not found, so their {effect} is unknown."
         message = f"{kind} {name!r} was not found for {OBJECT}, so its {effect} is unknown."
-    else:
-        return
     match = suggest_class_name(name, known)
     suggestion = f"Did you mean {match!r}?" if match else ""
     if kind == PRIORITY_CLASS_KIND and name.startswith(SYSTEM_PREFIX) and not match:
@@ -117,6 +124,24 @@ def report_missing_class(
         entry_text=f"{name!r} for {OBJECT}",
         doubts=rejection.doubts if rejection else (),
         may_be_defined_elsewhere=severity is Severity.WARNING and not (rejection or suggestion),
+    )
+
+
+def _report_unreadable_class(
+    evaluated: EvaluatedWorkload, kind: str, name: str, severity: Severity | None
+) -> Problem:
+    field, effect, _ = _CLASS_REFERENCES[kind]
+    return BuiltinProblem(
+        evaluated.workload.field_ref((field,)),
+        f"{kind} {name!r} has a value that is not in Git, so the {effect} of {OBJECT} is unknown.",
+        severity=severity,
+        help=UNREADABLE_CLASS_HELP,
+        heading=(
+            f"The {kind} of these workloads has a value that is not in Git, "
+            f"so their {effect} is unknown."
+        ),
+        entry_text=f"{name!r} for {OBJECT}",
+        may_be_defined_elsewhere=severity is Severity.WARNING,
     )
 
 

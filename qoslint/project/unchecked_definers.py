@@ -19,7 +19,9 @@ def lower_if_defined_elsewhere(bound: BoundProblem, state: ProjectState) -> Boun
     if state.selection.change or not _has_unchecked_release(bound.affected.cluster, state):
         return bound
     advice = "A release that was not checked may define it. If none does, add it to Git."
-    return bound._replace(problem=replace(problem, severity=Severity.NOTE, help=advice))
+    return bound._replace(
+        problem=replace(problem, severity=Severity.NOTE, help=problem.help or advice)
+    )
 
 
 def _has_unchecked_release(name: str, state: ProjectState) -> bool:

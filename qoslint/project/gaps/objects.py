@@ -8,6 +8,7 @@ import shlex
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from qoslint.analysis.rejections import UNREADABLE_CLASS_HELP
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import UNKNOWN, get_pod_status
@@ -101,6 +102,8 @@ def _find_pod_remedy(item: EvaluatedWorkload) -> str:
     for unknown in item.effective.primary_outcome.unknowns:
         if definer := item.find_unbuilt_definer(unknown.kind, unknown.name):
             remedies.append(f"The {unknown.kind} is in {definer}. Make that render.")
+        elif item.has_unreadable_class(unknown.kind, unknown.name):
+            remedies.append(UNREADABLE_CLASS_HELP)
         elif unknown.kind in ("PriorityClass", "RuntimeClass"):
             remedies.append(f"Add each missing {unknown.kind} to Git, or to {ADD_TO_CONTEXT}.")
         elif not (item.effective.injection.unknown or for_operator):

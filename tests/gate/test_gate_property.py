@@ -95,6 +95,8 @@ class Config:
 
     rules: dict = field(default_factory=dict)
     is_complete: bool = False
+    cluster: str = ""
+    """A name for the cluster, whose entry lists what was guessed to be in it."""
     context: dict[str, str] = field(default_factory=dict)
     """Exported objects, in the form of `Project.platform`."""
 
@@ -113,6 +115,10 @@ class Project:
     readme: str = "Deployments.\n"
     has_tool: bool = False
     """Whether a Tiltfile sets a value of each chart."""
+    root: str = "root.yaml"
+    """The file of the root Application."""
+    has_second_root: bool = False
+    """Whether there is a root Application for dev, so that qoslint guesses a cluster for each."""
 
     @property
     def web(self):
@@ -174,6 +180,7 @@ def generate_project(deployer, packaging, traits):
     - secret, optional: Flux reads a Secret instead of a ConfigMap, or can do without it.
     - tool: a Tiltfile names the charts, so the values of a standalone one are only guessed.
     - variable: Flux substitutes the limit of `web`.
+    - named root: the file of the root Application is named after an environment.
     - incomplete: an environment of `web` lacks its values file.
     """
     classes = {"PriorityClass": "gold", "RuntimeClass": "sandbox"}
@@ -201,7 +208,8 @@ def generate_project(deployer, packaging, traits):
         config.context["Namespace"] = "other"
     (config.context if "exported" in traits else platform).update(classes, LimitRange="1Gi")
     by_name = {app.name: app for app in apps}
-    return Project(deployer, by_name, platform, config, has_tool="tool" in traits)
+    root = "root-prod.yaml" if "named root" in traits else "root.yaml"
+    return Project(deployer, by_name, platform, config, has_tool="tool" in traits, root=root)
 
 
 # The files of a project.
@@ -324,7 +332,10 @@ def build_deployer(deployer, app):
 def build_gitops_files(project):
     if project.deployer == "argocd":
         directory, build = "argocd", build_application
-        files = {"root.yaml": dump(build("root", directory))}
+        files = {project.root: dump(build("root", directory))}
+        if project.has_second_root:
+            files["root-dev.yaml"] = dump(build("root-dev", "sandbox"))
+            files["sandbox/namespace.yaml"] = dump(build_context_object("Namespace", "shop"))
     else:
         directory, build = "clusters/prod", build_flux_kustomization
         source = build_object(*FLUX_SOURCE.values(), "flux-system", "source.toolkit.fluxcd.io/v1")
@@ -355,6 +366,10 @@ def build_config_files(project):
         if project.deployer not in GITOPS:
             cluster["paths"] = ["apps", "platform"]
         document["clusters"] = [cluster]
+    elif config.cluster:
+        paths = [project.root if project.deployer == "argocd" else "clusters/prod"]
+        cluster = {"name": config.cluster, "paths": paths, "complete": False}
+        document["clusters"] = [cluster, {"name": "standalone"}]
     if config.context:
         document["context"] = ["exported/cluster.yaml"]
         objects = itertools.starmap(build_context_object, config.context.items())
@@ -503,6 +518,9 @@ IN_PLATFORM = {"avoids": ("exported",)}
 INCOMPLETE = {"avoids": ("complete",)}
 REQUIRED_CONFIG_MAP = {"deployers": ("flux",), "avoids": ("secret", "optional")}
 REJECT_WEB = set_app("web", limit="1500Mi")
+GUESSED_ROOT = {"deployers": ("argocd",), "needs": ("named root",), **INCOMPLETE}
+ADD_ROOT = set_project(has_second_root=True)
+NAME_CLUSTER = set_config(cluster="live")
 UNDEPLOY_WEB = "remove the deployer of a workload"
 EDITS = {
     "edit the README": Edit(set_project(readme="More.\n")),
@@ -583,6 +601,13 @@ EDITS = {
         combine(set_object("LimitRange", "4Gi"), REJECT_WEB), **EXPORTED
     ),
     "move a class to the context": Edit(export_priority_class, needs=("context",), **IN_PLATFORM),
+    "add a second root": Edit(ADD_ROOT, **GUESSED_ROOT),
+    "add a second root and an error": Edit(combine(ADD_ROOT, REJECT_WEB), **GUESSED_ROOT),
+    "name the cluster": Edit(NAME_CLUSTER, GITOPS, **INCOMPLETE),
+    "name the cluster and add an error": Edit(
+        combine(NAME_CLUSTER, REJECT_WEB), GITOPS, **INCOMPLETE
+    ),
+    "name one of two clusters": Edit(combine(ADD_ROOT, NAME_CLUSTER), **GUESSED_ROOT),
     "raise a severity": Edit(set_config(rules={"severity": {"QOS301": "error"}}), **INCOMPLETE),
     "lower a severity": Edit(set_config(rules={"severity": {"QOS203": "warning"}})),
     "add an error and lower its severity": Edit(

@@ -179,6 +179,11 @@ def test_rejects_unknown_profile_name(repository):
     )
 
 
+def test_size_in_the_form_of_the_option_is_not_offered_as_a_name(repository):
+    message = repository.load_error('nodes: ["cpu=8,memory=32Gi"]')
+    assert message.endswith("`{name: NAME, capacity: {cpu: CORES, memory: SIZE}}`")
+
+
 def test_loads_preset_by_name(repository):
     config = repository.load_text("nodes:\n- eks/m5.large\n")
     (node,) = config.clusters[0].nodes

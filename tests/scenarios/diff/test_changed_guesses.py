@@ -1,0 +1,72 @@
+"""A change that only alters a guess, or stops deploying something, makes no old error new."""
+
+import pytest
+
+from tests.scenarios.diff.builders import check, list_errors
+from tests.scenarios.inputs.builders import LIMITS, REMOTES, app, flux, sized_pod
+
+CONFIG = ".qoslint.yaml"
+REJECTED = sized_pod("web") + LIMITS
+ROOT = {CONFIG: REMOTES, "argocd/root-prod.yaml": app("root-prod", "web"), "web/a.yaml": REJECTED}
+FLUX = {
+    "clusters/prod/flux-system/sync.yaml": flux("flux-system", "clusters/prod"),
+    "clusters/prod/apps.yaml": flux("apps", "apps"),
+    "apps/db.yaml": sized_pod("db", "1Gi"),
+}
+INDEX = "apps/kustomization.yaml"
+WITH_WEB, WITHOUT_WEB = "resources: [db.yaml, web]", "resources: [db.yaml]"
+
+
+def list_new_errors(history, change):
+    """Stage a change as for the hook, after which the project must still have an error."""
+    history.repository.write(change)
+    history.git("add", "--all")
+    assert list_errors(history)
+    return [error["rule"] for error in list_errors(history, "--staged")]
+
+
+def test_a_second_root_makes_no_old_error_new(history):
+    history.commit(
+        ROOT | {"argocd/tools.yaml": app("tools", "db"), "db/a.yaml": sized_pod("db", "1Gi")}
+    )
+    change = {"argocd/root-dev.yaml": app("root-dev", "dev"), "dev/a.yaml": sized_pod("a", "1Gi")}
+    assert list_new_errors(history, change) == []
+
+
+def test_the_first_configuration_makes_no_old_error_new(history):
+    history.commit(
+        ROOT | {"argocd/tools.yaml": app("tools", "db"), "db/a.yaml": sized_pod("db", "1Gi")}
+    )
+    clusters = "clusters: [{name: eu, paths: [argocd/root-prod.yaml]}, {name: standalone}]"
+    assert list_new_errors(history, {CONFIG: REMOTES + clusters}) == []
+
+
+def test_deploying_an_old_error_to_another_cluster_is_new(history):
+    history.commit(ROOT)
+    assert list_new_errors(history, {"argocd/eu.yaml": app("eu", "web", "name: eu")}) == ["QOS203"]
+
+
+@pytest.mark.parametrize(
+    ("edit", "errors"),
+    [({}, []), ({"web/a.yaml": sized_pod("web", "3Gi") + LIMITS}, ["QOS203"])],
+    ids=["unedited", "edited"],
+)
+def test_an_app_with_an_old_error_can_be_commented_out(history, edit, errors):
+    web = {
+        INDEX: "resources: [db.yaml, ../web]",
+        "web/kustomization.yaml": "resources: [a.yaml]",
+        "web/a.yaml": REJECTED,
+    }
+    history.commit(FLUX | web)
+    assert list_new_errors(history, {INDEX: WITHOUT_WEB, **edit}) == errors
+
+
+def test_uncommenting_an_app_does_not_undeploy_it(history):
+    web = {"apps/web/kustomization.yaml": "resources: [ks.yaml]", "web/a.yaml": sized_pod("web")}
+    history.commit(FLUX | web | {INDEX: WITHOUT_WEB, "apps/web/ks.yaml": flux("web", "web")})
+    history.commit({INDEX: WITH_WEB})
+
+    status, report = check(history, "--since=HEAD~1", "--require-complete")
+
+    assert "QOS008" not in [finding["rule"] for finding in report["findings"]]
+    assert status == 0

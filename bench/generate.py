@@ -160,6 +160,13 @@ spec:
   destination: {{name: cluster-{cluster}, namespace: team-{number}}}
 """
 
+_FLUX_KUSTOMIZATION = """\
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {{name: apps, namespace: flux-system}}
+spec: {{path: {path}, sourceRef: {{kind: GitRepository, name: flux-system}}}}
+"""
+
 _QUOTA = """\
 apiVersion: v1
 kind: ResourceQuota
@@ -252,6 +259,22 @@ def generate_quotas(quotas: int, pods: int) -> dict[str, str]:
         *(_generate_deployment(number, "team", rng) for number in range(pods)),
     ]
     return {"team.yaml": "---\n".join(documents)}
+
+
+def generate_clusters(count: int, listed: str, *, has_flux: bool) -> dict[str, str]:
+    """Return configured clusters, each with a LimitRange and a Deployment under `sites`.
+
+    Their Flux entry points are under `clusters`. The configuration lists one of these directories.
+    """
+    rng = random.Random(_SEED)
+    files = {".qoslint.yaml": f"clusters: [{{each: '{listed}/*'}}]\n"}
+    for number in range(count):
+        site = f"sites/c{number}"
+        files[f"{site}/limits.yaml"] = _NAMESPACE.format(namespace="team", request=64)
+        files[f"{site}/web.yaml"] = _generate_deployment(0, "team", rng)
+        if has_flux:
+            files[f"clusters/c{number}/apps.yaml"] = _FLUX_KUSTOMIZATION.format(path=site)
+    return files
 
 
 def generate_fleet(overlays: int, charts: int, clusters: int = 20) -> dict[str, str]:

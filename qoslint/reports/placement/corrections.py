@@ -12,7 +12,7 @@ They spare web/base, which prod needs. A path is a directory only if no other so
 from __future__ import annotations
 
 import posixpath
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property
 
@@ -75,13 +75,13 @@ class Corrections:
         }
 
     def _list_patterns(self, sources: set[Route], *, with_inputs: bool) -> list[str]:
-        """Return the patterns that exclude some sources, with each build as its directory."""
+        """Return the patterns that exclude some sources. A lone manifest is named as a file."""
         variants = self._plan.graph.variants
         own = self._find_own_files(sources, with_inputs=with_inputs)
         files = {file for file in own if variants.is_inside_project(file) and not is_mounted(file)}
-        are_manifests = len({source.file for source in sources}) > 1
-        builds = files if are_manifests else files & self._build_files
-        directories = {self._widen(file, sources) for file in builds} - files
+        counts = Counter(map(posixpath.dirname, files))
+        groups = [i for i in files if i in self._build_files or counts[posixpath.dirname(i)] > 1]
+        directories = {self._widen(file, sources) for file in groups} - files
         patterns = []
         for path in sorted(files | directories):
             if find_enclosing(path, directories) is None:

@@ -199,7 +199,7 @@ class PlacementReasons:
         layout = self._plan.layout
         for parent in iter_parents(file):
             own = self._kustomization_files.get(parent)
-            if own and own != file and own in self._readers:
+            if own and own != file and (own in self._readers or parent == directory):
                 included = set(walk_includes([parent], layout.kustomizations))
                 path = posixpath.dirname(file) if file in layout.kustomization_files else file
                 return directory if path in included else own

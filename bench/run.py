@@ -95,6 +95,27 @@ def bench_quotas(root: Path, options: argparse.Namespace) -> Iterator[Row]:
     yield f"{count:,} quotas and Deployments", many, "one quota", one
 
 
+def bench_quota_views(root: Path, options: argparse.Namespace) -> Iterator[Row]:
+    count = round(200 * options.scale)
+    small = _measure_quota_views(root, count, count)
+    for quotas, pods in ((10 * count, count), (count, 10 * count)):
+        for command, large in _measure_quota_views(root, quotas, pods).items():
+            name = f"{command}, {quotas:,} quotas, {pods:,} Deployments"
+            yield name, large, f"{count:,} of each", small[command]
+
+
+def _measure_quota_views(root: Path, quotas: int, pods: int) -> dict[str, Measurement]:
+    """Measure `explain` for one quota, and `diff` for a new Deployment, which moves all quotas."""
+    directory = write_files(root / f"{quotas}-{pods}", generate_quotas(quotas, pods))
+    commit_files(directory)
+    write_files(directory, generate_quotas(quotas, pods + 1))
+    program = [sys.executable, "-m", "qoslint"]
+    return {
+        command: measure(directory, [*program, *command.split(), "--no-cache"])
+        for command in ("explain quota-0", "diff")
+    }
+
+
 def bench_charts(root: Path, options: argparse.Namespace) -> Iterator[Row]:
     count = round(100 * options.scale)
     charts = write_files(root / "charts", generate_charts(count))
@@ -134,6 +155,7 @@ def bench_corpus(root: Path, options: argparse.Namespace) -> Iterator[Row]:
 
 SUITES = {
     "quotas": bench_quotas,
+    "quota-views": bench_quota_views,
     "charts": bench_charts,
     "fleet": bench_fleet,
     "corpus": bench_corpus,

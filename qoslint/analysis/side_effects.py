@@ -178,6 +178,6 @@ def _measure_growth(
         if old and old.admitted is not False:
             old_usage = compute_quota_usage(old.pod, old.namespace_scope.scope.features)
             old_per_pod = old_usage.get(name, ZERO).nanos
-        pods = share.pods + (extra // per_pod if share.evaluated is excess.blocked else 0)
+        pods = share.count + (extra // per_pod if share.evaluated is excess.blocked else 0)
         growth[key] = pods * (per_pod - old_per_pod)
     return growth

@@ -8,7 +8,7 @@ from qoslint.core.fields import Fields, get_field, get_str
 from qoslint.core.results.findings import Remark
 from qoslint.gitops.applying import find_default_method
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
-from qoslint.renderers.target import RenderTarget
+from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import ApplyMethod
 
 IN_CLUSTER = "in-cluster"
@@ -42,6 +42,10 @@ def add_destination(
     )
     if isinstance(resolution, RenderTarget) and resolution.apply_method is ApplyMethod.UNKNOWN:
         resolution = replace(resolution, apply_method=find_default_method(owner.kind, spec))
+    if isinstance(resolution, UnresolvedTarget):
+        stated = get_str(spec, "destination", "namespace") or get_str(spec, "targetNamespace")
+        default = owner.namespace if owner.kind == "HelmRelease" else None
+        resolution = replace(resolution, namespace=stated or default)
     return replace(
         resolution,
         deployer=owner.kind,

@@ -31,6 +31,8 @@ class Choices:
 QosClassJson: TypeAlias = Annotated[str, Choices(*QOSClass)]
 QuantitiesJson: TypeAlias = dict[str, str]
 """Canonical quantities by resource name."""
+OmissionsJson: TypeAlias = dict[str, list[str]]
+"""By reason, the workloads, claims and sources that may need more of a quota than is counted."""
 
 
 class LocationJson(TypedDict):
@@ -66,6 +68,29 @@ class RejectionJson(TypedDict):
     ]
     message: str
     """The API server's message."""
+
+
+class QuotaKeyJson(TypedDict):
+    """A key of a ResourceQuota. It has only `hard` if its usage is unknown."""
+
+    key: str
+    hard: str
+    needed: NotRequired[str]
+    """The minimum for all replicas or claims."""
+    left: NotRequired[str]
+    """Negative if the quota is exceeded."""
+    rollout: NotRequired[str]
+    """What the largest rollout needs in addition."""
+    autoscalers: NotRequired[str]
+    """What all autoscalers need in addition at their maximum."""
+
+
+class QuotaShareJson(TypedDict):
+    """What a workload needs of the fullest key of its quotas."""
+
+    quota: str
+    needed: str
+    total: QuotaKeyJson
 
 
 def serialize_quantities(resources: ResourceList | None) -> QuantitiesJson:

@@ -38,6 +38,11 @@ def escape_cell(cell: Cell) -> str:
     return escape_markdown(sanitize_text(str(cell).strip()))
 
 
+def format_list_item(lines: Iterable[str]) -> str:
+    """Escape untrusted lines, and join them as one item of a list."""
+    return f"- {'<br>'.join(map(escape_cell, lines))}"
+
+
 def _format_row(cells: Iterable[Cell]) -> str:
     return f"| {' | '.join(map(escape_cell, cells))} |"
 

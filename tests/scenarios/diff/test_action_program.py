@@ -12,6 +12,7 @@ from qoslint.project.revision_loader import RevisionLoader
 from qoslint.source.document import load_yaml
 from tests.builders import format_container, format_memory, format_workload
 from tests.scenarios.diff.builders import REMOTE_RELEASE
+from tests.scenarios.quotas.builders import build_app, build_quota, dump
 
 ACTION = load_yaml((Path(__file__).parents[3] / "action.yml").read_text("utf-8"))
 POD = """\
@@ -137,6 +138,18 @@ def test_totals_count_replicas_and_daemon_sets_apart(create_job, history):
     assert result.outputs["is-news"] == "true"
     history.commit({"README.md": "No pod changes."})
     assert run(create_job(since="HEAD~1", comment="true")).outputs["is-news"] == "false"
+
+
+@pytest.mark.parametrize("other", ["", "kind: Pod\n{"], ids=["complete", "with a gap"])
+def test_a_moved_quota_is_news(history, create_job, other):
+    files = {"web.yaml": dump(build_app("web", 2)), "other/pod.yaml": other}
+    for limit in ("8Gi", "4Gi"):
+        history.commit(files | {"quota.yaml": dump(build_quota({"requests.memory": limit}))})
+
+    result = run(create_job(since="HEAD~1", comment="true", fetch="false"))
+
+    assert "2Gi of 8Gi → 2Gi of 4Gi" in result.summary
+    assert result.outputs["is-news"] == "true"
 
 
 @pytest.mark.slow

@@ -216,6 +216,10 @@ ResourceQuota shop/team added (quota.yaml:3)
     QoS class: BestEffort → none
     ResourceQuota: failed quota: team: must specify limits.memory for: app
 
+ResourceQuota shop/team
+  Not counted: pods that the API server rejects: Deployment api
+  limits.memory: there is a new limit of 4Gi, and its usage is unknown
+
 Compared HEAD~1 (1a7dc68d752d) with the working tree.
 """
     )

@@ -180,7 +180,9 @@ def _add_paths(
             else:
                 entry.paths.append(path)
         if is_leftover:
-            entry.doubt = "nothing in Git deploys these; move them to their cluster"
+            entry.doubt = (
+                "nothing in Git deploys these; move them to their cluster, or exclude them"
+            )
 
 
 def _find_omissions(routes: Iterable[Route], state: ProjectState) -> dict[str, str]:

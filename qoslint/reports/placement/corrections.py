@@ -74,6 +74,17 @@ class Corrections:
             "hasExclude": "exclude" in self._entries.get_fields(),
         }
 
+    def add_neighbors(self, routes: Sequence[Route]) -> list[Route]:
+        """Add the other manifests of a directory, such as Services, if one path then names all."""
+        directory, names = posixpath.dirname(routes[0].file), self._router.find_names(routes[0])
+        neighbors = self._users[directory].difference(routes)
+        for other in neighbors:
+            is_manifest = other not in self._target_sources
+            is_beside = directory and posixpath.dirname(other.file) == directory
+            if not (is_manifest and is_beside and self._router.find_names(other) == names):
+                return list(routes)
+        return [*routes, *sorted(neighbors)]
+
     def _list_patterns(self, sources: set[Route], *, with_inputs: bool) -> list[str]:
         """Return the patterns that exclude some sources. A lone manifest is named as a file."""
         variants = self._plan.graph.variants
@@ -180,6 +191,10 @@ class Corrections:
             source = Route(target.route.file, target.route.variant)
             inputs[source].update(target.files, target.inputs)
         return inputs
+
+    @cached_property
+    def _target_sources(self) -> set[Route]:
+        return {Route(target.route.file, target.route.variant) for target in self._plan.targets}
 
     @cached_property
     def _starts(self) -> Mapping[str, set[Route]]:

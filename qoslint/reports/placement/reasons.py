@@ -88,7 +88,7 @@ class PlacementReasons:
 
     def describe_files(self, files: Sequence[str], cluster: Cluster) -> PlacementJson:
         """Return the placement of the first of some manifests, with corrections for them all."""
-        routes = [Route(file) for file in files]
+        routes = self._corrections.add_neighbors([Route(file) for file in files])
         return self._describe(routes, None, cluster, self._find_status(routes[0], None, None))
 
     def _describe(

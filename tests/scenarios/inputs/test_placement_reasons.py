@@ -221,6 +221,14 @@ def test_clusters_gives_reasons_only_outside_the_real_clusters(history):
     assert "By Kustomization" not in text
 
 
+def test_clusters_corrects_a_directory_of_manifests_as_a_whole(history):
+    service = "{apiVersion: v1, kind: Service, metadata: {name: job}}"
+    history.commit(FLUX | {"jobs/job.yaml": sized_pod("job"), "jobs/service.yaml": service})
+    text = " ".join(run(history, "clusters", "-v").split())
+    assert "paths: [jobs]," in text
+    assert 'exclude: ["/jobs/"]' in text
+
+
 def follow(history, sentence):
     """Edit the configuration as one sentence of the help says."""
     path = history.root / CONFIG

@@ -8,6 +8,6 @@ clusters:
   - name: "us.example:6443" # destination of Application argocd/web-us
     complete: false
   - name: standalone # no cluster is stated
-    # paths: # nothing in Git deploys these; move them to their cluster
+    # paths: # nothing in Git deploys these; move them to their cluster, or exclude them
     #   - tools
     complete: false

@@ -53,6 +53,8 @@ class ClusterMembers(NamedTuple):
     """The supporting objects that apply only within their target."""
     possible: tuple[KubeObject, ...] = ()
     """The supporting objects that may apply, although nothing shows that they do."""
+    displaced: Mapping[KubeObject, KubeObject] = MappingProxyType({})
+    """For each object under `context` that a guess replaces, the rival that applies instead."""
     neighbors: tuple[KubeObject, ...] = ()
     """The objects of the standalone targets that share context, including redefined ones."""
     is_withheld: Callable[[KubeObject], bool] = lambda _: False

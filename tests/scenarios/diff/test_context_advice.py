@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.scenarios.diff.builders import POD, TIGHT, check
+from tests.scenarios.diff.builders import LOOSE, POD, TIGHT, check
 
 QUOTA = """\
 apiVersion: v1
@@ -68,3 +68,72 @@ def test_limit_range_without_a_namespace_is_told_to_state_it(history):
 
     history.commit({"platform/shop.yaml": TIGHT, ".qoslint.yaml": "context: [platform/shop.yaml]"})
     assert "QOS203" in history.run("check").stdout
+
+
+RIVALS = {"east/limits.yaml": TIGHT, "west/limits.yaml": LOOSE, "apps/pod.yaml": POD}
+LISTED = "context: [east/limits.yaml]\n"
+
+
+def list_rules(report):
+    return [item["rule"] for item in report["findings"] if item["severity"] != "note"]
+
+
+def list_rival_notices(report):
+    return [item["message"] for item in report["notices"] if "applies instead" in item["message"]]
+
+
+@pytest.mark.parametrize("directory", ["apps", "envs/prod"])
+@pytest.mark.parametrize("config", [LISTED, "context: [east]\n"], ids=["file", "directory"])
+def test_guessed_rival_of_a_listed_file_is_named(history, directory, config):
+    files = {"east/limits.yaml": TIGHT, "west/limits.yaml": LOOSE, f"{directory}/pod.yaml": POD}
+    assert list_rules(check(history.commit(files))[1]) == ["QOS216"]
+
+    history.commit({".qoslint.yaml": config})
+
+    for arguments in ([], [directory]):
+        status, report = check(history, *arguments)
+        assert (status, list_rules(report)) == (0, ["QOS216"])
+        [notice] = list_rival_notices(report)
+        assert "east/limits.yaml is under `context`, but the one in west/limits.yaml" in notice
+    advice = find_help(history, "QOS216")
+    assert "If nothing deploys west/limits.yaml, add it to `exclude`" in advice
+    assert "`context: " not in advice
+
+    _, report = check(history.commit({".qoslint.yaml": config + "exclude: [west/limits.yaml]"}))
+    assert (list_rules(report), list_rival_notices(report)) == (["QOS203"], [])
+
+
+def test_guessed_rival_still_rejects_a_pod(history):
+    swapped = {"east/limits.yaml": LOOSE, "west/limits.yaml": TIGHT, ".qoslint.yaml": LISTED}
+    status, report = check(history.commit(RIVALS | swapped))
+    assert (status, list_rules(report)) == (1, ["QOS203"])
+    assert len(list_rival_notices(report)) == 1
+
+
+def test_stale_copy_under_context_does_not_block_a_change_to_the_real_file(history):
+    small = POD.replace("1Gi", "256Mi")
+    copies = {"west/limits.yaml": TIGHT, "apps/pod.yaml": small, ".qoslint.yaml": LISTED}
+    history.commit(RIVALS | copies).commit(RIVALS)
+    status, report = check(history, "--since=HEAD~1")
+    assert (status, list_rules(report)) == (0, ["QOS216"])
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        pytest.param({"west/limits.yaml": LOOSE, "west/pod.yaml": POD}, id="beside the pod"),
+        pytest.param(
+            {"envs/prod/limits/all.yaml": LOOSE, "envs/prod/web/pod.yaml": POD}, id="environment"
+        ),
+        pytest.param(
+            {"west/limits.yaml": TIGHT, "apps/pod.yaml": POD.replace("1Gi", "256Mi")}, id="copy"
+        ),
+        pytest.param(
+            {"west/limits.yaml": LOOSE, "apps/pod.yaml": POD.replace("shop", "lab")},
+            id="other namespace",
+        ),
+    ],
+)
+def test_other_definition_that_is_no_guessed_rival_is_not_named(history, files):
+    _, report = check(history.commit({"east/limits.yaml": TIGHT, ".qoslint.yaml": LISTED, **files}))
+    assert (list_rules(report), list_rival_notices(report)) == ([], [])

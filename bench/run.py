@@ -15,7 +15,13 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import NamedTuple
 
-from generate import generate_charts, generate_fleet, generate_plain_files, generate_quotas
+from generate import (
+    generate_charts,
+    generate_clusters,
+    generate_fleet,
+    generate_plain_files,
+    generate_quotas,
+)
 
 
 class Measurement(NamedTuple):
@@ -116,6 +122,21 @@ def _measure_quota_views(root: Path, quotas: int, pods: int) -> dict[str, Measur
     }
 
 
+def bench_clusters(root: Path, options: argparse.Namespace) -> Iterator[Row]:
+    count = round(200 * options.scale)
+    layouts = {
+        "without Flux": ("sites", False),
+        "that list their Flux entry points": ("clusters", True),
+        "that list what Flux deploys": ("sites", True),
+    }
+    for label, (listed, has_flux) in layouts.items():
+        runs = []
+        for size in (count, 10 * count):
+            files = generate_clusters(size, listed, has_flux=has_flux)
+            runs.append(measure_check(write_files(root / f"{label} {size}", files)))
+        yield f"{10 * count:,} clusters {label}", runs[1], f"{count:,} clusters", runs[0]
+
+
 def bench_charts(root: Path, options: argparse.Namespace) -> Iterator[Row]:
     count = round(100 * options.scale)
     charts = write_files(root / "charts", generate_charts(count))
@@ -156,6 +177,7 @@ def bench_corpus(root: Path, options: argparse.Namespace) -> Iterator[Row]:
 SUITES = {
     "quotas": bench_quotas,
     "quota-views": bench_quota_views,
+    "clusters": bench_clusters,
     "charts": bench_charts,
     "fleet": bench_fleet,
     "corpus": bench_corpus,

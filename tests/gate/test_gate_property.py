@@ -115,10 +115,15 @@ class Project:
     readme: str = "Deployments.\n"
     has_tool: bool = False
     """Whether a Tiltfile sets a value of each chart."""
-    root: str = "root.yaml"
-    """The file of the root Application."""
-    has_second_root: bool = False
+    has_two_roots: bool = False
+    """Whether the root Application is for prod, beside one for tools that stays in `in-cluster`."""
+    has_dev_root: bool = False
     """Whether there is a root Application for dev, so that qoslint guesses a cluster for each."""
+
+    @property
+    def root(self):
+        """The file of the root Application."""
+        return "root-prod.yaml" if self.has_two_roots else "root.yaml"
 
     @property
     def web(self):
@@ -180,7 +185,7 @@ def generate_project(deployer, packaging, traits):
     - secret, optional: Flux reads a Secret instead of a ConfigMap, or can do without it.
     - tool: a Tiltfile names the charts, so the values of a standalone one are only guessed.
     - variable: Flux substitutes the limit of `web`.
-    - named root: the file of the root Application is named after an environment.
+    - two roots: qoslint guesses that two root Applications share a cluster.
     - incomplete: an environment of `web` lacks its values file.
     """
     classes = {"PriorityClass": "gold", "RuntimeClass": "sandbox"}
@@ -208,8 +213,8 @@ def generate_project(deployer, packaging, traits):
         config.context["Namespace"] = "other"
     (config.context if "exported" in traits else platform).update(classes, LimitRange="1Gi")
     by_name = {app.name: app for app in apps}
-    root = "root-prod.yaml" if "named root" in traits else "root.yaml"
-    return Project(deployer, by_name, platform, config, has_tool="tool" in traits, root=root)
+    project = Project(deployer, by_name, platform, config)
+    return replace(project, has_tool="tool" in traits, has_two_roots="two roots" in traits)
 
 
 # The files of a project.
@@ -333,7 +338,10 @@ def build_gitops_files(project):
     if project.deployer == "argocd":
         directory, build = "argocd", build_application
         files = {project.root: dump(build("root", directory))}
-        if project.has_second_root:
+        if project.has_two_roots:
+            files["tools.yaml"] = dump(build("tools", "tools"))
+            files["tools/agent.yaml"] = dump(build_workload("agent", namespace="tools"))
+        if project.has_dev_root:
             files["root-dev.yaml"] = dump(build("root-dev", "sandbox"))
             files["sandbox/namespace.yaml"] = dump(build_context_object("Namespace", "shop"))
     else:
@@ -518,8 +526,8 @@ IN_PLATFORM = {"avoids": ("exported",)}
 INCOMPLETE = {"avoids": ("complete",)}
 REQUIRED_CONFIG_MAP = {"deployers": ("flux",), "avoids": ("secret", "optional")}
 REJECT_WEB = set_app("web", limit="1500Mi")
-GUESSED_ROOT = {"deployers": ("argocd",), "needs": ("named root",), **INCOMPLETE}
-ADD_ROOT = set_project(has_second_root=True)
+GUESSED_ROOT = {"deployers": ("argocd",), "needs": ("two roots",), **INCOMPLETE}
+ADD_ROOT = set_project(has_dev_root=True)
 NAME_CLUSTER = set_config(cluster="live")
 UNDEPLOY_WEB = "remove the deployer of a workload"
 EDITS = {
@@ -601,13 +609,13 @@ EDITS = {
         combine(set_object("LimitRange", "4Gi"), REJECT_WEB), **EXPORTED
     ),
     "move a class to the context": Edit(export_priority_class, needs=("context",), **IN_PLATFORM),
-    "add a second root": Edit(ADD_ROOT, **GUESSED_ROOT),
-    "add a second root and an error": Edit(combine(ADD_ROOT, REJECT_WEB), **GUESSED_ROOT),
+    "add a root for dev": Edit(ADD_ROOT, **GUESSED_ROOT),
+    "add a root for dev and an error": Edit(combine(ADD_ROOT, REJECT_WEB), **GUESSED_ROOT),
     "name the cluster": Edit(NAME_CLUSTER, GITOPS, **INCOMPLETE),
     "name the cluster and add an error": Edit(
         combine(NAME_CLUSTER, REJECT_WEB), GITOPS, **INCOMPLETE
     ),
-    "name one of two clusters": Edit(combine(ADD_ROOT, NAME_CLUSTER), **GUESSED_ROOT),
+    "list one of two roots": Edit(NAME_CLUSTER, **GUESSED_ROOT),
     "raise a severity": Edit(set_config(rules={"severity": {"QOS301": "error"}}), **INCOMPLETE),
     "lower a severity": Edit(set_config(rules={"severity": {"QOS203": "warning"}})),
     "add an error and lower its severity": Edit(

@@ -1,13 +1,17 @@
 """A change that only alters a guess, or stops deploying something, makes no old error new."""
 
+import textwrap
+
 import pytest
 
+from tests.builders import format_pod
 from tests.scenarios.diff.builders import check, list_errors
 from tests.scenarios.inputs.builders import LIMITS, REMOTES, app, flux, sized_pod
 
 CONFIG = ".qoslint.yaml"
 REJECTED = sized_pod("web") + LIMITS
 ROOT = {CONFIG: REMOTES, "argocd/root-prod.yaml": app("root-prod", "web"), "web/a.yaml": REJECTED}
+ROOTS = ROOT | {"argocd/tools.yaml": app("tools", "db"), "db/a.yaml": sized_pod("db", "1Gi")}
 FLUX = {
     "clusters/prod/flux-system/sync.yaml": flux("flux-system", "clusters/prod"),
     "clusters/prod/apps.yaml": flux("apps", "apps"),
@@ -26,17 +30,13 @@ def list_new_errors(history, change):
 
 
 def test_a_second_root_makes_no_old_error_new(history):
-    history.commit(
-        ROOT | {"argocd/tools.yaml": app("tools", "db"), "db/a.yaml": sized_pod("db", "1Gi")}
-    )
+    history.commit(ROOTS)
     change = {"argocd/root-dev.yaml": app("root-dev", "dev"), "dev/a.yaml": sized_pod("a", "1Gi")}
     assert list_new_errors(history, change) == []
 
 
 def test_the_first_configuration_makes_no_old_error_new(history):
-    history.commit(
-        ROOT | {"argocd/tools.yaml": app("tools", "db"), "db/a.yaml": sized_pod("db", "1Gi")}
-    )
+    history.commit(ROOTS)
     clusters = "clusters: [{name: eu, paths: [argocd/root-prod.yaml]}, {name: standalone}]"
     assert list_new_errors(history, {CONFIG: REMOTES + clusters}) == []
 
@@ -46,19 +46,16 @@ def test_deploying_an_old_error_to_another_cluster_is_new(history):
     assert list_new_errors(history, {"argocd/eu.yaml": app("eu", "web", "name: eu")}) == ["QOS203"]
 
 
-@pytest.mark.parametrize(
-    ("edit", "errors"),
-    [({}, []), ({"web/a.yaml": sized_pod("web", "3Gi") + LIMITS}, ["QOS203"])],
-    ids=["unedited", "edited"],
-)
-def test_an_app_with_an_old_error_can_be_commented_out(history, edit, errors):
-    web = {
-        INDEX: "resources: [db.yaml, ../web]",
-        "web/kustomization.yaml": "resources: [a.yaml]",
-        "web/a.yaml": REJECTED,
-    }
-    history.commit(FLUX | web)
-    assert list_new_errors(history, {INDEX: WITHOUT_WEB, **edit}) == errors
+@pytest.mark.parametrize(("request_after", "errors"), [("2Gi", []), ("3Gi", ["QOS201"])])
+def test_an_app_with_an_old_error_can_be_commented_out(history, request_after, errors):
+    def build_web(request):
+        """Return a pod that gets its namespace only from its Application."""
+        pod = format_pod("web", requests=f"memory: {request}", limits="memory: 1Gi")
+        return {"web/a.yaml": pod}
+
+    history.commit(ROOTS | build_web("2Gi"))
+    change = {"argocd/root-prod.yaml": textwrap.indent(ROOT["argocd/root-prod.yaml"], "# ")}
+    assert list_new_errors(history, change | build_web(request_after)) == errors
 
 
 def test_uncommenting_an_app_does_not_undeploy_it(history):

@@ -21,7 +21,7 @@ ROOTS = {
 }
 
 
-@pytest.mark.parametrize("options", [(), ("--cluster=live",)])
+@pytest.mark.parametrize("options", [(), ("--cluster=live",), ("--cluster=live", "--since=HEAD")])
 def test_check_says_why_a_configured_cluster_is_empty(history, options):
     text = " ".join(history.commit(ROOTS).run("check", *options).stdout.split())
     assert "Cluster live gets none of the applications under its `paths`" in text

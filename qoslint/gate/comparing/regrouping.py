@@ -22,7 +22,7 @@ from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.document import AnyDocument, Document, Route
 
 
-class Placements:
+class Regrouping:
     """The routes of two revisions, and their clusters."""
 
     def __init__(self, base: ProjectState, head: ProjectState) -> None:

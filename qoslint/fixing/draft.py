@@ -108,13 +108,9 @@ def fix(run_spec: RunSpec, *, resize: bool = False, downsize: bool = False) -> F
 def _show_limit_range_assumption(
     report: Report, resized: ResizeSummary, state: ProjectState
 ) -> Report:
-    """Show the assumption of no LimitRange, if a default limit could be below a new request."""
-    namespaces = set()
-    for change in resized.changes:
-        if change.after.request != change.before.request and not change.after.limit:
-            namespaces.add((change.evaluated.cluster, change.evaluated.namespace))
+    """Show the assumption of no LimitRange, if a default limit could be below a sized request."""
     unbounded = list(chain.from_iterable(map(list_unbounded_workloads, state.clusters)))
-    if not any((item.cluster, item.namespace) in namespaces for item in unbounded):
+    if not any((item.cluster, item.namespace) in resized.unlimited for item in unbounded):
         return report
     assumption = report_no_limit_range(unbounded)
     shown = replace(assumption, kind=NoticeKind.HINT)

@@ -160,7 +160,7 @@ NAMESPACE = "---\napiVersion: v1\nkind: Namespace\nmetadata: {name: shop}\n"
         pytest.param(deployment(), True, id="new request"),
         pytest.param(deployment("web", memory(100)), True, id="raised request"),
         pytest.param(deployment("web", memory(100, 1000)), False, id="with a limit"),
-        pytest.param(deployment("web", memory(464)), False, id="no edit"),
+        pytest.param(deployment("web", memory(464)), True, id="second run"),
         pytest.param(deployment() + NAMESPACE, False, id="Namespace in Git"),
         pytest.param(
             deployment() + NAMESPACE + deployment("api", memory(100), "lab"),

@@ -21,6 +21,8 @@ from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production
 
 STANDALONE = "standalone"
 """The name of the targets without a variant, if there are clusters to tell them from."""
+NO_CLUSTER = ""
+"""The cluster of what has none, such as a file that does not parse or the configuration."""
 _NO_ENVIRONMENT = "the files without an environment"
 
 

@@ -65,6 +65,8 @@ class CheckKind:
     is_suppressible: bool = True
     has_distinct_causes: bool = False
     """Whether different messages at one line stay separate findings, even across clusters."""
+    is_about_failures: bool = False
+    """Whether its subjects are input that was not parsed or rendered, rather than objects."""
     needs: Fact | None = None
     """What must be known about the pods of a workload. The check is not called for the others."""
 
@@ -98,13 +100,6 @@ def _has_prioritized_job(_: Config, summary: TargetSummary) -> bool:
     return PRIORITY_KEYWORD in summary.keywords and summary.has_any_kind(("Job", "CronJob"))
 
 
-DOCUMENT_CHECK = CheckKind(
-    "check_document",
-    "InvalidDocument | LostWorkloads",
-    subjects.collect_documents,
-    filter=Filter.NOTHING,
-    has_distinct_causes=True,
-)
 COVERAGE_CHECK = CheckKind(
     "check_coverage_loss", "CoverageLoss", subjects.collect_coverage_losses, requires=Input.CHANGE
 )
@@ -206,7 +201,22 @@ CHECK_KINDS = (
         has_distinct_causes=True,
         requires=Input.CHANGE,
     ),
-    DOCUMENT_CHECK,
+    CheckKind(
+        "check_document",
+        "InvalidDocument | LostWorkloads",
+        subjects.collect_documents,
+        filter=Filter.NOTHING,
+        has_distinct_causes=True,
+        is_about_failures=True,
+    ),
+    CheckKind(
+        "check_remote_document",
+        "InvalidDocument",
+        subjects.collect_invalid_documents,
+        filter=Filter.NOTHING,
+        has_distinct_causes=True,
+        is_about_failures=True,
+    ),
     SUPPRESSION_CHECK,
     NEW_SUPPRESSION_CHECK,
 )

@@ -123,8 +123,8 @@ class CheckInput:
     """The Helm values that are not rendered."""
     chart_defaults: Sequence[Document]
     """The values.yaml files of the selected charts in the repository."""
-    invalid: Iterable[tuple[InvalidDocument, Sequence[str]]]
-    """Each invalid document, with the names of its clusters, or "" if they are not known."""
+    invalid: Sequence[tuple[InvalidDocument, Sequence[str]]]
+    """Each invalid document, with the names of its clusters, or else `NO_CLUSTER`."""
     unread_values: Iterable[UnreadValue]
     repeated_keys: Iterable[DiscardingKey]
     patches: PatchAudit
@@ -277,12 +277,17 @@ def collect_nodes(run: CheckInput) -> Iterator[CheckSubject]:
         )
 
 
-def collect_documents(run: CheckInput) -> Iterator[CheckSubject]:
-    """Yield each document that failed to parse or render, and each file that loses workloads."""
+def collect_invalid_documents(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each document that failed to parse or render."""
     for document, clusters in run.invalid:
         rendered = document.source.rendered
         label = rendered.target if rendered else document.source.path
         yield CheckSubject(document, tuple(AffectedObject(label, name) for name in clusters))
+
+
+def collect_documents(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield the invalid documents, and each file that loses workloads."""
+    yield from collect_invalid_documents(run)
     for lost in run.change.lost_workloads:
         affected = tuple(AffectedObject(lost.location.file, name) for name in lost.clusters)
         yield CheckSubject(lost, affected, lost.location)

@@ -18,7 +18,6 @@ from qoslint.core.results.gaps import GapCause
 from qoslint.core.results.verdicts import DeploymentStatus, History
 from qoslint.core.span import FILE_START, LineIndex
 from qoslint.discovery.targets import TargetStatus
-from qoslint.engine.kinds import DOCUMENT_CHECK
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparing.broken_files import add_broken_files
 from qoslint.gate.comparing.files import ChangedFiles
@@ -128,7 +127,7 @@ class BaseEvidence:
         """Return whether a violation is a failure that the base has too, at the same place."""
         owner = violation.ref.object
         failure = self._head.documents.get((owner.source, owner.document))
-        is_failure = violation.rule.check.kind is DOCUMENT_CHECK
+        is_failure = violation.rule.check.kind.is_about_failures
         if not (is_failure and isinstance(failure, InvalidDocument)):
             return False
         if failure.evidence.history is not History.UNCHANGED:

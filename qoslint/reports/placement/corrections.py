@@ -25,7 +25,6 @@ from qoslint.reports.placement.entries import ConfigEntries
 from qoslint.reports.placement.records import (
     CorrectionsJson,
     EnvironmentJson,
-    EnvironmentSource,
     ListingJson,
 )
 from qoslint.source.document import Route
@@ -117,11 +116,13 @@ class Corrections:
         source = min(sources)
         variant = environment["name"] if environment else ""
         cluster = self._choose_cluster(variant)
-        if source.variant or source.file in self._plan.detected_variants:
-            # Of a chart with environments, a cluster gets only the one that has its name.
-            is_guessed = environment and environment["source"] == EnvironmentSource.VALUES
-            if not is_guessed or cluster != variant:
-                return None
+        # Of a chart with environments, a cluster gets only the one that has its name. Of a
+        # helmfile, it gets them all.
+        is_detected = source.file in self._plan.detected_variants
+        has_environments = is_detected or bool(source.variant)
+        is_chosen_by_name = is_detected and cluster == source.variant
+        if has_environments and not is_chosen_by_name:
+            return None
         files = [item.file for item in sources]
         is_whole = source.file in self._build_files or len(files) > 1
         listed = {self._widen(file, sources) if is_whole else file for file in files}

@@ -147,7 +147,9 @@ class PlacementReasons:
         if failed := self._find_failed_deployer(route):
             return _Status(Deployment.UNRENDERED, _name_deployer(failed))
         if graph.find_clusters(route):
-            return _Status(Deployment.SYNCED, None, find_enclosing(route.file, graph.directories))
+            synced = find_enclosing(route.file, graph.directories)
+            deployment = Deployment.ENTRY_POINT if synced is None else Deployment.SYNCED
+            return _Status(deployment, None, synced)
         is_stated = bool(target and target.definition and target.definition.is_configured)
         if is_stated or (graph.is_deployed(route) and not self._router.is_standalone(route)):
             return _Status(Deployment.CONFIGURED)

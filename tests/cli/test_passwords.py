@@ -287,6 +287,26 @@ def test_valid_label_under_the_key_of_a_password_is_not_compared(qoslint, reposi
     assert list_leaks(reports) == []
 
 
+def test_number_under_the_key_of_a_password_is_not_compared(qoslint, repository):
+    repository.write({"web.yaml": DEPLOYMENT}).commit()
+    edited = DEPLOYMENT.replace("# node selector", "adminPassword: 987654321012")
+    repository.write({"web.yaml": edited.replace("pool: apps", "pool: 20240101")})
+    reports = collect_comparisons(qoslint)
+    assert "nodeSelector.pool: apps → 20240101" in reports["diff"]
+    assert list_leaks(reports, "987654321012") == []
+
+
+def test_setting_in_a_node_selector_is_hidden_if_no_node_matches(
+    qoslint, repository, tmp_path_factory
+):
+    config = "nodes: [{name: small, capacity: {cpu: 4, memory: 8Gi}, labels: {pool: apps}}]\n"
+    edited = DEPLOYMENT.replace("# node selector", f"adminPassword: {MARKER}")
+    repository.write({".qoslint.yaml": config, "web.yaml": edited})
+    reports = collect_reports(qoslint, tmp_path_factory.mktemp("reports"))
+    assert "its nodeSelector requires adminPassword: ***" in reports["concise"]
+    assert list_leaks(reports | {"explain": qoslint("explain", "web", "-v").stdout}) == []
+
+
 @pytest.mark.parametrize(
     ("values", "shown"),
     [

@@ -210,11 +210,32 @@ URLS = (
 )
 DEPENDENCY = "dependencies:\n- name: db\n  version: 1.0.0\n  repository: ADDRESS\n"
 SOURCE = APPLICATION.partition("    helm:")[0]
+FLUX_SOURCE = """\
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: KIND
+metadata: {name: a, namespace: shop}
+spec:
+  url: ADDRESS
+---
+metadata: {name: a, namespace: shop}
+"""
+FLUX_KUSTOMIZATION = """\
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+spec: {path: ./elsewhere, sourceRef: {kind: GitRepository, name: a}}
+"""
+FLUX_RELEASE = """\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+spec: {chart: {spec: {chart: db, sourceRef: {kind: HelmRepository, name: a}}}}
+"""
 URL_PLACES = {
     "base": {"kustomization.yaml": "resources:\n- ADDRESS\n"},
     "component": {"kustomization.yaml": "components: ['ADDRESS']\n"},
     "dependency": {**CHART, "chart/Chart.yaml": CHART["chart/Chart.yaml"] + DEPENDENCY},
     "repository": {"app.yaml": SOURCE.replace("https://git.example/fleet.git", "ADDRESS")},
+    "Flux source": {"a.yaml": FLUX_SOURCE.replace("KIND", "GitRepository") + FLUX_KUSTOMIZATION},
+    "Flux chart": {"a.yaml": FLUX_SOURCE.replace("KIND", "HelmRepository") + FLUX_RELEASE},
     "values file": {
         **CHART,
         "app.yaml": SOURCE + "    helm:\n      valueFiles:\n      - ADDRESS\n",

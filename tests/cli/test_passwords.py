@@ -311,9 +311,9 @@ def test_valid_label_under_the_key_of_a_password_is_not_compared(qoslint, reposi
 def test_number_under_the_key_of_a_password_is_not_compared(qoslint, repository):
     repository.write({"web.yaml": DEPLOYMENT}).commit()
     edited = DEPLOYMENT.replace("# node selector", "adminPassword: 987654321012")
-    repository.write({"web.yaml": edited.replace("pool: apps", "pool: 20240101")})
+    repository.write({"web.yaml": edited})
     reports = collect_comparisons(qoslint)
-    assert "nodeSelector.pool: apps → 20240101" in reports["diff"]
+    assert "nodeSelector.adminPassword: none → ***" in reports["diff"]
     assert list_leaks(reports, "987654321012") == []
 
 

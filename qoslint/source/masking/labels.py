@@ -45,16 +45,11 @@ def _is_meant_as_label(key: str, value: str) -> bool:
 
 
 def mask_labels(labels: object) -> object:
-    """Apply `mask_label` to the strings and numbers of a mapping. Anything else is unchanged."""
+    """Apply `mask_label` to each string of a mapping. Anything else is returned unchanged."""
     if not isinstance(labels, dict):
         return labels
-    masked = dict(labels)
-    for key, value in labels.items():
-        if isinstance(value, str | int | float) and not isinstance(value, bool):
-            shown = mask_label(str(key), str(value))
-            if shown != str(value):
-                masked[key] = shown
-    return masked
+    texts = {key: value for key, value in labels.items() if isinstance(value, str)}
+    return labels | {key: mask_label(str(key), value) for key, value in texts.items()}
 
 
 def is_label_field(field: str) -> bool:

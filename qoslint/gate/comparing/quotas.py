@@ -6,11 +6,13 @@ from collections.abc import Iterator
 from functools import cache
 
 from qoslint.analysis.quota_balance import Need, QuotaBalance, QuotaUse, iter_balances
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated
 from qoslint.diff.matching import pair_clusters
 from qoslint.gate.comparing.files import ChangedFiles
 from qoslint.gate.comparing.gaps import build_unread_test
+from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.project.state import ProjectState
 from qoslint.reports.common.documents import QuotaKeyJson
 from qoslint.reports.common.quotas import (
@@ -71,16 +73,16 @@ def _pair_balances(
         namespaces: set[str] = set()  # Only the selected ones are certain to be loaded whole.
         for side, state in sides:
             if side and state.selector.has_cluster(side.cluster.name):
-                objects = (
-                    *side.cluster.objects,
-                    *side.cluster.list_own(("", "PersistentVolumeClaim")),
-                )
+                objects = (*side.cluster.objects, *side.cluster.list_own(CLAIM_KIND))
                 selected = (obj for obj in objects if state.selector.has_document(obj.document))
                 namespaces.update(map(side.cluster.resolve_namespace, selected))
         before, after = (
             list(iter_balances(side, namespaces, state.all_clusters)) if side and namespaces else []
             for side, state in sides
         )
+        # A quota that is invalid or has a placeholder would look removed or new.
+        invalid = {label for side in pair if side for label in _iter_invalid_labels(side)}
+        before, after = ([i for i in side if i.label not in invalid] for side in (before, after))
         # In a collection of charts, several quotas have one name. Those of one chart are paired.
         former = group_by(before, lambda item: item.label)
         kept = {(item.label, item.object.target) for item in after}
@@ -92,6 +94,11 @@ def _pair_balances(
                 namesakes.remove(old)
             yield old, new
         yield from ((old, None) for namesakes in former.values() for old in namesakes)
+
+
+def _iter_invalid_labels(evaluated: EvaluatedCluster) -> Iterator[str]:
+    for item in evaluated.cluster.find_invalid_objects():
+        yield f"{item.object.kind} {evaluated.cluster.qualified_name(item.object)}"
 
 
 def _compare_keys(

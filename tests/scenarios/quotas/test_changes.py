@@ -160,6 +160,27 @@ def test_unreadable_input_neither_frees_nor_takes_room(shop, file):
     assert shop.changes("HEAD~1")["quotas"] == []
 
 
+@pytest.mark.parametrize("limit", ["8GB", "${MEMORY}"])
+def test_a_quota_that_cannot_be_evaluated_is_neither_removed_nor_new(shop, limit):
+    assert shop.commit(set_limits(HARD | {MEMORY: limit})).changes("HEAD~1")["quotas"] == []
+    assert shop.commit(set_limits(HARD)).changes("HEAD~1")["quotas"] == []
+
+
+def test_an_application_with_a_broken_file_is_named(shop):
+    shop.commit({DB_FILE: FILES[DB_FILE].replace('"spec": {', '"spec": [')}).commit(LARGER)
+
+    assert explain_quotas(shop)[0]["notCounted"] == {"unrendered": ["Application argocd/db"]}
+    assert "not rendered: Application argocd/db" in summarize(shop)
+
+
+def test_a_limit_of_a_thousand_digits_has_no_figures(shop):
+    shop.commit(set_limits(HARD | {"pods": "1e1000"})).commit(LARGER)
+
+    assert "7Gi of 8Gi" in summarize(shop)
+    assert "7Gi (87%)" in read_output(shop, "explain", "budget")
+    assert "7Gi of 8Gi" in read_output(shop, "explain", "web")
+
+
 def test_a_sidecar_of_unknown_size_is_named(shop):
     namespace = build_object("Namespace", "shop", None)
     namespace["metadata"]["labels"] = {"istio-injection": "enabled"}

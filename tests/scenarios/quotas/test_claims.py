@@ -29,11 +29,12 @@ KEPT = build_claim("kept", "1Gi")
 EXPORT = build_claim("old", "9Gi") | {"status": {"phase": "Bound"}}
 EXPORT["metadata"] |= {"uid": "6f1c", "resourceVersion": "7", "creationTimestamp": "2020-01-01"}
 PATCH = build_claim("patched", "9Gi", accessModes=None)
+POSTGRES = {"instances": 3, "storage": {"size": "9Gi"}}
 
 
-def build_prometheus(**storage):
+def build_prometheus(shards=1, **storage):
     storage["volumeClaimTemplate"] = {"spec": build_claim_spec("10Gi")}
-    spec = {"replicas": 2, "storage": storage}
+    spec = {"replicas": 2, "shards": shards, "storage": storage}
     return build_object("Prometheus", "main", api_version="monitoring.coreos.com/v1", spec=spec)
 
 
@@ -131,6 +132,11 @@ def test_the_view_and_the_rule_count_the_same_claims(history, objects, storage, 
         (
             build_app("logs", None, kind="DaemonSet", volumes=[build_ephemeral_volume("9Gi")]),
             "DaemonSet logs",
+        ),
+        (build_prometheus(shards=2), "Prometheus main"),
+        (
+            build_object("Cluster", "db", "shop", "postgresql.cnpg.io/v1", spec=POSTGRES),
+            "Cluster db",
         ),
     ],
 )
@@ -249,6 +255,15 @@ def test_a_change_fails_only_if_claims_outgrow_a_limit(history, before, after, s
 
     assert [item["severity"] for item in list_findings(history, "--since=HEAD~1")] == severities
     assert history.status("check") == 0
+
+
+@pytest.mark.parametrize(("size", "severity"), [("1Gi", "warning"), ("11Gi", "error")])
+def test_a_repaired_file_does_not_show_that_its_claims_fit_before(history, size, severity):
+    store = dump(build_store("db", 2, "9Gi"))
+    history.commit(build_files(TEN, "1Gi") | {"db.yaml": store.replace('"spec": {', '"spec": [')})
+    history.commit(build_files(TEN, size) | {"db.yaml": store})
+
+    assert [item["severity"] for item in list_findings(history, "--since=HEAD~1")] == [severity]
 
 
 def test_the_hook_loads_the_namespace_of_a_new_claim_and_offers_a_way_out(history):

@@ -175,6 +175,17 @@ def test_the_usage_of_a_quota_that_a_script_applies_is_unknown(history):
     assert "8Gi" not in text
 
 
+def test_a_quota_for_claims_that_a_script_applies_names_its_possible_users(history):
+    history.git("remote", "add", "origin", URL)
+    files = {
+        "argocd/apps.yaml": dump(build_application("db")),
+        "apps/db/db.yaml": dump(build_store("db", 1, "8Gi")),
+        "platform/all.yaml": dump(build_quota({STORAGE: "10Gi"}), build_claim("a", "1Gi")),
+    }
+    [quota] = explain_quotas(history.commit(files))
+    assert quota["notCounted"] == {"possible": ["StatefulSet db"]}
+
+
 def test_a_key_is_unknown_if_only_uncertain_replicas_use_it(history):
     [quota] = explain_quotas(history.commit({"all.yaml": dump(QUOTA, build_app("api", "${N}"))}))
     assert list_needs(quota) == {MEMORY: None}

@@ -143,6 +143,12 @@ def test_what_is_not_counted_comes_before_the_figures(history, obj, omissions, h
     assert text.index(heading) < text.index(obj["metadata"]["name"], 40) < text.index("NEEDED")
 
 
+@pytest.mark.parametrize("bounds", [("${MIN}", 4), (2, "${MAX}")])
+def test_a_workload_with_an_unknown_bound_of_its_autoscaler_is_named(history, bounds):
+    history.commit({"all.yaml": dump(QUOTA, WEB, build_autoscaler("web", *bounds))})
+    assert explain_quotas(history)[0]["notCounted"] == {"unknown": ["Deployment web"]}
+
+
 def test_names_only_the_unrendered_sources_of_the_namespace(history):
     history.git("remote", "add", "origin", URL)
     charts = build_application("search", **CHART), build_application("ingress", "edge", **CHART)

@@ -65,8 +65,9 @@ class Corrections:
         exclude_chart = []
         if shares_chart and is_standalone and all(map(self._router.is_standalone, siblings)):
             exclude_chart = self._list_patterns(sources | siblings, with_inputs=True)
+        cluster = self._choose_cluster(routes[0], environment["name"] if environment else "")
         return {
-            "listing": self._find_listing(sources, environment) if is_standalone else None,
+            "listing": self._find_listing(sources, cluster) if is_standalone else None,
             "exclude": self._list_patterns(sources, with_inputs=is_standalone),
             "sharesChart": shares_chart,
             "excludeChart": exclude_chart,
@@ -110,12 +111,8 @@ class Corrections:
             return set()  # A helmfile or bundle has other environments too.
         return own | starts if with_inputs or starts & self._build_files else starts
 
-    def _find_listing(
-        self, sources: set[Route], environment: EnvironmentJson | None
-    ) -> ListingJson | None:
+    def _find_listing(self, sources: set[Route], cluster: str) -> ListingJson | None:
         source = min(sources)
-        variant = environment["name"] if environment else ""
-        cluster = self._choose_cluster(variant)
         # Of a chart with environments, a cluster gets only the one that has its name. Of a
         # helmfile, it gets them all.
         is_detected = source.file in self._plan.detected_variants
@@ -148,9 +145,15 @@ class Corrections:
             "needsStandalone": self._without_paths <= {cluster},
         }
 
-    def _choose_cluster(self, variant: str) -> str:
-        """Return the cluster for the example: that of the variant's name, or else the first."""
+    def _choose_cluster(self, route: Route, variant: str) -> str:
+        """Return the cluster for the example: the destination, that of the variant, or the first.
+
+        The `paths` of another cluster cannot take a route from a configured destination.
+        """
         names = self._listable_clusters
+        destination = self._plan.graph.resolve_destination(route.destination)
+        if destination and (name := self._router.name_cluster(destination)) in names:
+            return name
         if variant in names or (variant and not names):
             return variant
         return next(iter(names), _EXAMPLE_CLUSTER)

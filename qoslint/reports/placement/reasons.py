@@ -103,12 +103,14 @@ class PlacementReasons:
         environment = self._find_environment(route, target)
         # The pods without an environment count in every environment.
         is_common = cluster.variant is not None and self._router.is_standalone(route)
-        is_member = cluster.contains(route) or (is_common and environment is None)
+        is_member = cluster.contains(route) or (is_common and not self._graph.variants.find(route))
         rule = str(assignment.rule) if is_member else CONTEXT_RULE
 
         configured_at, listed_path = self._find_setting(route, cluster.name, rule)
         is_configured = environment and environment["source"] == EnvironmentSource.CONFIGURATION
-        if rule not in _BY_ENVIRONMENT and not (is_configured and listed_path is None):
+        # A chart of Applications can deploy to other clusters than that of its own environment.
+        names_cluster = is_configured and route.variant == cluster.name and listed_path is None
+        if rule not in _BY_ENVIRONMENT and not names_cluster:
             environment = None
         is_correctable = rule in (PlacementRule.STANDALONE, PlacementRule.ENTRY_POINT)
         corrections = None
@@ -237,13 +239,15 @@ class PlacementReasons:
     def _find_environment(
         self, route: Route, target: TargetStatus | None
     ) -> EnvironmentJson | None:
+        # The environment `default` is no variant, but the configuration has a line for it.
+        if route.variant and (line := self._entries.locate_environment(route, target)):
+            source = EnvironmentSource.CONFIGURATION
+            return {"name": route.variant, "source": str(source), "at": line}
         name = self._graph.variants.find(route)
         if not name:
             return None
         if not route.variant:
             source, at = EnvironmentSource.PATH, _build_place(route.file)
-        elif configured := self._entries.locate_environment(route, target):
-            source, at = EnvironmentSource.CONFIGURATION, configured
         elif posixpath.basename(route.file) == CHART_FILE:
             # A deployer that the chart renders has the environment too, but other values.
             charts = self._by_route.get(Route(route.file, route.variant), ())

@@ -108,7 +108,10 @@ def _describe_rule(placement: PlacementJson, cluster: str) -> str:
     if rule == CONTEXT_RULE:
         return "It counts here only as context."
     if rule == PlacementRule.STANDALONE:
-        return f"It is in no cluster, and {reason}." if reason else ""
+        if reason:
+            return f"It is in no cluster, and {reason}."
+        is_configured = placement["deployment"] == Deployment.CONFIGURED
+        return "The configuration lists it, but names no cluster." if is_configured else ""
     if placement["listedPath"] is not None:
         listed = "the whole project" if placement["listedPath"] == "." else placement["listedPath"]
         return f"It is in cluster {cluster}, because {at} lists {listed}."

@@ -179,11 +179,32 @@ def explain(history, *arguments):
             "It is in cluster prod, because .qoslint.yaml:4 lists it for the environment prod.",
             id="configured release",
         ),
+        pytest.param(
+            WIKI_CHART | {CONFIG: CHARTS.replace("prod:", "default:")},
+            "wiki",
+            "It is in no cluster, and .qoslint.yaml:4 lists it for the environment default.",
+            id="configured default release",
+        ),
+        pytest.param(
+            chart(app("wiki", "wiki", "name: eu"), prod="size: 1Gi")
+            | {CONFIG: CHARTS + REMOTES, "wiki/a.yaml": sized_pod("wiki")},
+            "wiki",
+            "By Application argocd/wiki (chart/templates/all.yaml:5), "
+            "from the entry point chart/Chart.yaml.",
+            id="destination of a configured release",
+        ),
     ],
 )
 def test_explain_says_what_deploys_a_pod(history, files, name, expected):
     history.commit(files)
     assert explain(history, name)[0] == expected
+
+
+def test_a_command_without_a_cluster_has_a_reason(history):
+    commands = "commands: [{run: [cat, wiki.txt], file: wiki.txt}]"
+    history.commit({CONFIG: commands, "wiki.txt": sized_pod("wiki")})
+    answer, _ = explain(history, "wiki", "--allow-exec")
+    assert answer == "The configuration lists it, but names no cluster."
 
 
 def test_a_subdirectory_gets_the_same_answer(history):
@@ -314,6 +335,22 @@ def test_the_corrections_for_one_release_of_a_chart(history, sentence, charts, e
 
     assert {name: pods for name, pods in list_pods(history.repository).items() if pods} == expected
     assert history.status("check", "--require-complete") == 0
+
+
+def test_an_application_is_listed_under_its_destination(history):
+    files = {
+        CONFIG: f"{REMOTES}\nclusters:\n- name: prod\n",
+        "root.yaml": app("root", "apps"),
+        "apps/kustomization.yaml": "resources: [web.yaml]",
+    }
+    for name in ("web", "wiki"):
+        files[f"apps/{name}.yaml"] = app(name, name, "name: prod")
+        files[f"{name}/a.yaml"] = sized_pod(name)
+    history.commit(files)
+
+    follow(history, explain(history, "wiki")[1].partition(" If it is not deployed")[0])
+
+    assert sorted(list_pods(history.repository)["prod"].split()) == ["web", "wiki"]
 
 
 def test_an_exclusion_spares_the_base_of_a_deployed_overlay(history):

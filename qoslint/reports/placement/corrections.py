@@ -130,6 +130,7 @@ class Corrections:
         """Return a setting that changes nothing else.
 
         `paths` make a cluster complete by default, and end all guesses once every entry has them.
+        With them, the entry's name no longer stands for its `destination` when charts are rendered.
         """
         entry = self._entries.get_fields(cluster)
         if entry:
@@ -142,6 +143,7 @@ class Corrections:
             "into": into,
             "at": self._entries.locate_cluster(cluster),
             "needsIncomplete": entry.keys().isdisjoint(("paths", "complete")),
+            "needsDestination": into == "entry" and "destination" not in entry,
             "needsStandalone": self._without_paths <= {cluster},
         }
 

@@ -87,6 +87,8 @@ class ListingJson(TypedDict):
     """The cluster's entry, if it has one."""
     needsIncomplete: bool
     """Whether to add `complete: false` too, so that a class outside Git is still no error."""
+    needsDestination: bool
+    """Whether to add `destination` too, so that the entry's settings still reach its releases."""
     needsStandalone: bool
     """Whether to add the entry `standalone` too, so that all other sources are still checked."""
 

@@ -43,6 +43,7 @@ _DEPLOYMENTS = {
     Deployment.UNKNOWN: "qoslint found no Argo CD or Flux object for it. A script may apply it.",
     Deployment.GIVEN: "qoslint checks it as it was given, and does not know what deploys it.",
 }
+_DECLARE_CLUSTER = "A cluster that Argo CD or Flux does not name needs an entry under `clusters`."
 _STATED = (EnvironmentSource.DEPLOYER, EnvironmentSource.CONFIGURATION)
 _ENVIRONMENTS = {
     EnvironmentSource.PATH: "its path suggests the environment {name}",
@@ -134,11 +135,12 @@ def _advise_listing(placement: PlacementJson, corrections: CorrectionsJson) -> s
     if environment and environment["source"] in _STATED:
         return (
             f"If it is deployed to a cluster, give the environment {environment['name']} in "
-            f"{_format_place(environment['at'])} the name of that cluster."
+            f"{_format_place(environment['at'])} the name of that cluster. {_DECLARE_CLUSTER}"
         )
     return (
         "If it is deployed to a cluster, copy the chart's entry under `charts` from the output of "
-        "`qoslint init` to .qoslint.yaml, and give this environment the name of that cluster."
+        "`qoslint init` to .qoslint.yaml, and give this environment the name of that cluster. "
+        + _DECLARE_CLUSTER
     )
 
 
@@ -148,18 +150,19 @@ def _format_listing(listing: ListingJson) -> str:
         quoted = join_with_and(f"`{format_flow_value(path)}`" for path in paths)
         return f"add {quoted} to the `paths` of the entry at {at}"
 
-    fields = f"`paths: {format_flow_value(paths)}`"
     entry: dict[str, Json] = {"name": listing["cluster"], "paths": paths}
     if listing["needsIncomplete"]:
-        fields += " and `complete: false`"
         entry["complete"] = False
+    if listing["needsDestination"]:
+        entry["destination"] = listing["cluster"]
     others = [{"name": STANDALONE}] if listing["needsStandalone"] else []
     if listing["into"] == "file":
         return f"add `clusters: {format_flow_value([entry, *others])}` to .qoslint.yaml"
     if listing["into"] == "clusters":
         quoted = join_with_and(f"`{format_flow_value(item)}`" for item in (entry, *others))
         return f"add {quoted} to the list under `clusters` in .qoslint.yaml"
-    edit = f"add {fields} to the entry at {at}"
+    fields = (f"`{key}: {format_flow_value(entry[key])}`" for key in entry if key != "name")
+    edit = f"add {join_with_and(fields)} to the entry at {at}"
     if others:
         edit += f", and `{format_flow_value(others[0])}` to the list under `clusters`"
     return edit
@@ -173,7 +176,10 @@ def _advise_removal(placement: PlacementJson, corrections: CorrectionsJson) -> s
     is_declared = source == EnvironmentSource.DEPLOYER and not corrections["exclude"]
     if environment and (is_listed or is_declared):
         at = _format_place(environment["at"])
-        edits.append(f"delete the environment {environment['name']} from {at}")
+        edit = f"delete the environment {environment['name']} from {at}"
+        edits.append(f"{edit} (the whole entry, if it has no other)" if is_listed else edit)
+    elif placement["deployment"] == Deployment.CONFIGURED:
+        edits.append("delete its entry from .qoslint.yaml")
     elif corrections["sharesChart"]:
         edits.append("list only the chart's other releases under `charts`")
     if corrections["exclude"]:

@@ -58,6 +58,9 @@ def test_a_class_with_a_placeholder_exists(history, kind):
     assert status == 0
     assert f"{kind} 'high' has a value that is not in Git" in finding["message"]
     assert "missing" not in history.run("check").stdout
+    explanation = " ".join(history.run("explain", "web", "-v").stdout.split())
+    assert f"because {kind} high has a value that is not in Git" in explanation
+    assert "not found" not in explanation
 
 
 @pytest.mark.parametrize(("name", "errors"), [(f"limits-{TENANT}", []), ("limits", ["QOS203"])])

@@ -204,6 +204,8 @@ def test_a_command_without_a_cluster_has_a_reason(history):
     commands = "commands: [{run: [cat, wiki.txt], file: wiki.txt}]"
     history.commit({CONFIG: commands, "wiki.txt": sized_pod("wiki")})
     answer, _ = explain(history, "wiki", "--allow-exec")
+    advice = " ".join(run(history, "clusters", "-v", "--allow-exec").split())
+    assert "If it is not deployed, delete its entry from .qoslint.yaml" in advice
     assert answer == "The configuration lists it, but names no cluster."
 
 
@@ -351,6 +353,19 @@ def test_an_application_is_listed_under_its_destination(history):
     follow(history, explain(history, "wiki")[1].partition(" If it is not deployed")[0])
 
     assert sorted(list_pods(history.repository)["prod"].split()) == ["web", "wiki"]
+
+
+def test_a_listing_keeps_the_kubernetes_version_of_its_entry(history):
+    files = {
+        CONFIG: f'{REMOTES}\nclusters:\n- name: prod\n  kubernetes: "1.31"\n',
+        "app.yaml": app("web", "chart", "name: prod"),
+        "jobs/wiki.yaml": sized_pod("wiki"),
+    }
+    history.commit(files | chart(sized_pod("'v{{ .Capabilities.KubeVersion.Minor }}'")))
+
+    follow(history, explain(history, "wiki")[1].partition(" If it is not deployed")[0])
+
+    assert sorted(list_pods(history.repository)["prod"].split()) == ["v31", "wiki"]
 
 
 def test_an_exclusion_spares_the_base_of_a_deployed_overlay(history):

@@ -69,6 +69,8 @@ def describe_unknowns(result: AdmissionJson, verbose: bool) -> Iterator[str]:
         template = _UNKNOWNS.get(
             unknown.partition(" ")[0], "The result is unknown, because it depends on {}"
         )
+        if unknown in result["unreadable"]:
+            template = "The result is unknown, because {} has a value that is not in Git"
         yield f"{template.format(unknown)}."
     if outcomes := result["outcomes"]:
         shown = next((entry for entry in outcomes if entry["admitted"] is not False), outcomes[0])

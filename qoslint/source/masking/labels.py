@@ -17,6 +17,7 @@ import re
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.k8s.api.validation.field import format_bad_value
 from qoslint.k8s.api.validation.names import is_valid_label_value
+from qoslint.source.files.urls import iter_private_ranges
 from qoslint.source.masking.messages import HIDDEN
 from qoslint.source.masking.values import (
     is_password_key,
@@ -39,6 +40,8 @@ def mask_label(key: str, value: str) -> str:
 
 
 def _is_meant_as_label(key: str, value: str) -> bool:
+    if any(iter_private_ranges(value)):
+        return False
     has_prefix = "/" in key  # No setting has a key such as `helm.sh/chart`.
     is_valid = not any(is_valid_label_value(value))
     return has_prefix or is_valid or is_prose(value) or bool(_JOINED_NAME.fullmatch(value))

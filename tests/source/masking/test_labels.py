@@ -6,7 +6,13 @@ from qoslint.source.masking.labels import hide_label_values, mask_label, mask_la
 
 
 @pytest.mark.parametrize(
-    ("key", "value"), [("pw", "Kp4!fake"), ("adminPassword", "Kp4fake"), ("apiKey", "0a" * 32)]
+    ("key", "value"),
+    [
+        ("pw", "Kp4!fake"),
+        ("adminPassword", "Kp4fake"),
+        ("apiKey", "0a" * 32),
+        ("shop.example/dsn", "db://root:Kp4fake@db/a"),
+    ],
 )
 def test_label_is_masked_if_it_may_be_a_setting(key, value):
     assert mask_label(key, value) == "*" * len(value)

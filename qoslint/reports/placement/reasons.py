@@ -74,7 +74,7 @@ class PlacementReasons:
         named = (item for item in self._by_route.get(route, ()) if item.name == obj.target.name)
         target = next(named, None)
         if obj.is_exported:
-            return self._describe([route], target, cluster, _Status(Deployment.GIVEN))
+            return self._describe([route], target, cluster, _Status(Deployment.EXPORTED))
         deployer = _name_deployer(target)
         # The sources of one Application have the same name and route, but their own lines.
         if deployer and rendered and rendered.declared_at:
@@ -114,7 +114,7 @@ class PlacementReasons:
             environment = None
         is_correctable = rule in (PlacementRule.STANDALONE, PlacementRule.ENTRY_POINT)
         corrections = None
-        if is_correctable and status.deployment is not Deployment.GIVEN:
+        if is_correctable and status.deployment not in (Deployment.GIVEN, Deployment.EXPORTED):
             corrections = self._corrections.find(routes, environment)
         destination = self._graph.resolve_destination(route.destination)
         has_destination = destination not in ("", self._graph.hub)

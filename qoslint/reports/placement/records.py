@@ -38,7 +38,9 @@ class Deployment(StrEnum):
     UNKNOWN = "unknown"
     """The project has no entry point, and no deployer of this source was found."""
     GIVEN = "given"
-    """It is standard input, an export of a cluster, or a release of the command line."""
+    """It is standard input, or a release of the command line."""
+    EXPORTED = "exported"
+    """It is an export of a cluster."""
 
 
 class EnvironmentSource(StrEnum):

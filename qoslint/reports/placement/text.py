@@ -42,6 +42,7 @@ _DEPLOYMENTS = {
     ),
     Deployment.UNKNOWN: "qoslint found no Argo CD or Flux object for it. A script may apply it.",
     Deployment.GIVEN: "qoslint checks it as it was given, and does not know what deploys it.",
+    Deployment.EXPORTED: "{source} is an export of a cluster, and does not show what deploys it.",
 }
 _DECLARE_CLUSTER = "A cluster that Argo CD or Flux does not name needs an entry under `clusters`."
 _STATED = (EnvironmentSource.DEPLOYER, EnvironmentSource.CONFIGURATION)
@@ -123,7 +124,7 @@ def _describe_rule(placement: PlacementJson, cluster: str) -> str:
     if rule == PlacementRule.DESTINATION:
         return f"Its destination is the cluster at {at}."
     if placement["guessed"]:
-        return "qoslint guesses to which cluster its entry point is applied."
+        return "qoslint guesses that its entry point is applied, and to which cluster."
     return ""
 
 

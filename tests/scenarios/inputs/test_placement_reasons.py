@@ -60,7 +60,7 @@ def explain(history, *arguments):
             ARGO | {"more/wiki.yaml": app("wiki", "wiki"), "wiki/wiki.yaml": sized_pod("wiki")},
             "web",
             "By Application argocd/web (argocd/web.yaml:5). "
-            "qoslint guesses to which cluster its entry point is applied.",
+            "qoslint guesses that its entry point is applied, and to which cluster.",
             id="guessed cluster",
         ),
         pytest.param(
@@ -131,7 +131,8 @@ def explain(history, *arguments):
             },
             "wiki",
             "qoslint assumes that Flux syncs clusters/prod, which contains "
-            "clusters/prod/wiki.yaml. qoslint guesses to which cluster its entry point is applied.",
+            "clusters/prod/wiki.yaml. "
+            "qoslint guesses that its entry point is applied, and to which cluster.",
             id="no bootstrap",
         ),
         pytest.param({"web.yaml": sized_pod("web")}, "web", NO_DEPLOYER, id="plain"),
@@ -207,6 +208,14 @@ def test_a_command_without_a_cluster_has_a_reason(history):
     advice = " ".join(run(history, "clusters", "-v", "--allow-exec").split())
     assert "If it is not deployed, delete its entry from .qoslint.yaml" in advice
     assert answer == "The configuration lists it, but names no cluster."
+
+
+def test_an_export_of_a_cluster_is_named(history):
+    metadata = {"name": "wiki", "namespace": "shop", "uid": "0a", "resourceVersion": "7"}
+    spec = {"containers": [{"name": "app", "image": "app"}]}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
+    history.commit({"live.json": json.dumps(pod | {"status": {"phase": "Running"}})})
+    assert explain(history, "wiki")[0].startswith("live.json is an export of a cluster")
 
 
 def test_a_subdirectory_gets_the_same_answer(history):

@@ -6,22 +6,25 @@ from collections.abc import Iterator
 from functools import cache
 
 from qoslint.analysis.quota_balance import Need, QuotaBalance, QuotaUse, iter_balances
+from qoslint.analysis.quotas import round_total
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated
 from qoslint.diff.matching import pair_clusters
 from qoslint.gate.comparing.files import ChangedFiles
 from qoslint.gate.comparing.gaps import build_unread_test
+from qoslint.k8s.admission.resource_quotas import is_claim_quota_key
 from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.project.state import ProjectState
 from qoslint.reports.common.documents import QuotaKeyJson
 from qoslint.reports.common.quotas import (
     OMISSION_LABELS,
     describe_need,
-    round_total,
     serialize_quota_key,
 )
 from qoslint.reports.diff.document import QuotaChangeJson, QuotaKeyChangeJson
+
+_KEPT_CLAIMS = "Existing claims keep their size until they are deleted, so less may be left."
 
 
 def list_quota_changes(
@@ -50,6 +53,8 @@ def list_quota_changes(
             f"Not counted: {OMISSION_LABELS[reason]}: {join_truncated(names)}"
             for reason, names in omissions.items()
         ]
+        if old and new and _frees_claims(old.use, new.use):
+            lines.append(_KEPT_CLAIMS)
         lines += (f"{item['key']}: {_describe_key(item['before'], item['after'])}" for item in keys)
         if movers:
             lines.append(f"Changed by {join_truncated(movers)}")
@@ -135,6 +140,16 @@ def _list_movers(old: QuotaUse, new: QuotaUse) -> list[str]:
             if _omit_rollout(before.get(name, Need())) != _omit_rollout(after.get(name, Need())):
                 names.add(name)
     return sorted(names)
+
+
+def _frees_claims(old: QuotaUse, new: QuotaUse) -> bool:
+    """Return whether a workload or claim needs less storage, which deletes no existing claim."""
+    for key in filter(is_claim_quota_key, new.load.quota.hard):
+        after = new.needs_by_user.get(key, {})
+        for name, need in old.needs_by_user.get(key, {}).items():
+            if after.get(name, Need()).minimum < need.minimum:
+                return True
+    return False
 
 
 def _describe_key(old: QuotaKeyJson | None, new: QuotaKeyJson | None) -> str:

@@ -3,13 +3,8 @@
 from __future__ import annotations
 
 from qoslint.analysis.quota_balance import Omission, QuotaBalance
-from qoslint.analysis.quotas import format_quota_amount
-from qoslint.k8s.api.quantity import (
-    NANOS_PER_UNIT,
-    QuantityFormat,
-    parse_quantity,
-    quantity_from_nanos,
-)
+from qoslint.analysis.quotas import format_quota_amount, round_total
+from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.reports.common.documents import QuotaKeyJson
 
 OMISSION_LABELS: dict[str, str] = {
@@ -21,7 +16,6 @@ OMISSION_LABELS: dict[str, str] = {
     Omission.NODES: "one pod for each further node",
     Omission.ADDITIONS: "sidecars, larger definitions or other additions",
 }
-_MEBIBYTE = 2**20 * NANOS_PER_UNIT
 
 
 def serialize_quota_key(balance: QuotaBalance, key: str) -> QuotaKeyJson:
@@ -34,17 +28,6 @@ def serialize_quota_key(balance: QuotaBalance, key: str) -> QuotaKeyJson:
         figures["rollout"] = format_quota_amount(need.rollout, key)
         figures["autoscalers"] = format_quota_amount(need.autoscalers, key)
     return figures
-
-
-def round_total(total: str, key: str) -> str:
-    """Make a sum of bytes readable. One that mixes units such as G and Gi is rounded up to Mi."""
-    nanos = parse_quantity(total).nanos
-    is_round = nanos < _MEBIBYTE or total.endswith(("Mi", "Gi", "Ti", "Pi", "Ei"))
-    if is_round or not key.endswith(("memory", "storage")):
-        return total
-    if nanos % (10**6 * NANOS_PER_UNIT) == 0:
-        return quantity_from_nanos(nanos, QuantityFormat.DECIMAL_SI).canonical()
-    return f"{nanos // _MEBIBYTE + 1}Mi"
 
 
 def describe_need(figures: QuotaKeyJson) -> str:

@@ -197,6 +197,17 @@ def test_the_summary_names_an_unrendered_source_that_the_change_does_not_touch(s
     assert "not rendered: Application argocd/search" in summarize(shop)
 
 
+def test_fewer_replicas_do_not_free_their_claims(shop):
+    assert "Existing claims" not in summarize(shop.commit(LARGER))
+    shop.commit({DB_FILE: dump(build_store("db", 0, "20Gi"))})
+    assert "Existing claims keep their size" in summarize(shop)
+
+
+def test_a_sum_of_claims_with_mixed_units_is_rounded(shop):
+    shop.commit({WEB_FILE: dump(build_app("web", 2), build_claim("uploads", "40G"))})
+    assert "they need 58627Mi requests.storage" in summarize(shop)
+
+
 def test_the_summary_has_no_partial_sum_without_the_rule(shop):
     assert "budget" not in summarize(shop.commit(LARGER), "--ignore=QOS803")
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from qoslint.analysis.quotas import round_total
 from tests.builders import build_object
 from tests.scenarios.diff.builders import check, follow_way_out
 from tests.scenarios.quotas.builders import (
@@ -120,7 +121,8 @@ def test_the_view_and_the_rule_count_the_same_claims(history, objects, storage, 
     [finding] = list_findings(history, "--select=QOS803")
 
     assert list_needs(quota) == {STORAGE: storage, CLAIMS: claims}
-    assert f"need {claims} {CLAIMS} (0 allowed) and {storage} {STORAGE}" in finding["message"]
+    shown = round_total(storage, STORAGE)
+    assert f"need {claims} {CLAIMS} (0 allowed) and {shown} {STORAGE}" in finding["message"]
 
 
 @pytest.mark.parametrize(

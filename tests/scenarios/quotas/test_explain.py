@@ -165,6 +165,18 @@ def test_names_only_the_unrendered_sources_of_the_namespace(history):
     }
 
 
+def test_names_an_unrendered_source_that_states_no_namespace(history):
+    history.git("remote", "add", "origin", URL)
+    search = build_application("search", **CHART)
+    del search["spec"]["destination"]["namespace"]
+    files = {
+        "argocd/apps.yaml": dump(build_application("web"), search),
+        "apps/web/all.yaml": dump(QUOTA, WEB),
+    }
+    [quota] = explain_quotas(history.commit(files))
+    assert quota["notCounted"] == {"unrendered": ["Application argocd/search"]}
+
+
 def test_the_usage_of_a_quota_that_a_script_applies_is_unknown(history):
     history.git("remote", "add", "origin", URL)
     files = {

@@ -43,6 +43,17 @@ metadata: {name: team, namespace: shop}
 spec:
   hard: {limits.memory: 2Gi}
 """
+CLAIM = f"""\
+{QUOTA.replace("limits.memory", "requests.storage")}---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {{name: data, namespace: shop}}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests:
+      storage: %s
+"""
 LIMIT_RANGE = """\
 apiVersion: v1
 kind: LimitRange
@@ -107,9 +118,13 @@ ROWS = {
         **in_each_layout("syntax", "QOS901", SIZED.replace("cpu: 1", "cpu: [1", 1)),
         **in_each_layout("rejection", "QOS201", SIZED.replace("1Gi", "2Gi", 1)),
     },
-    "Makes the replicas of a namespace exceed its quota": in_each_layout(
-        "quota", "QOS803", LARGER, other=QUOTA
-    ),
+    "Makes replicas or volume claims outgrow a quota": {
+        **in_each_layout("quota", "QOS803", LARGER, other=QUOTA),
+        **{
+            f"claim, {layout}": (write(SIZED, CLAIM % "1Gi"), write(SIZED, CLAIM % "3Gi"), "QOS803")
+            for layout, write in LAYOUTS.items()
+        },
+    },
     "Puts a CPU or memory request or limit where nothing reads it, as with a misspelled, repeated "
     "or wrongly indented key": {
         **in_each_layout("misspelled", "QOS710", SIZED.replace("limits", "limit")),

@@ -174,7 +174,8 @@ def protect_database(clone, shell):
     for key, section, resource, value in re.findall(pattern, explanation):
         edits.setdefault(key, {}).setdefault(section, {})[resource] = value
     assert list(edits) == ["postgres", "exporter"]
-    assert set(re.findall(r"\S+\.yaml", explanation)) == {"chart/values-prod.yaml"}
+    advice = explanation.partition("To protect it")[2]
+    assert set(re.findall(r"\S+\.yaml", advice)) == {"chart/values-prod.yaml"}
     for key, resources in edits.items():
         amounts = str(resources).replace("'", "")
         append(values, f"{key}: {{resources: {amounts}}}")

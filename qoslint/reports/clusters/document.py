@@ -9,8 +9,7 @@ from typing import Literal, TypedDict
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.grouping import group_by
 from qoslint.discovery.targets import TargetStatus
-from qoslint.reports.placement.reasons import PlacementReasons
-from qoslint.reports.placement.records import PlacementJson
+from qoslint.reports.placement.records import PlacementJson, Placements
 
 
 class TargetEntry(TypedDict):
@@ -55,7 +54,7 @@ class ClustersDocument(TypedDict):
 
 
 def build_clusters_document(
-    clusters: Sequence[Cluster], targets: Sequence[TargetStatus], reasons: PlacementReasons
+    clusters: Sequence[Cluster], targets: Sequence[TargetStatus], reasons: Placements
 ) -> ClustersDocument:
     """List the clusters by name with their targets, followed by the variants."""
     routes = {target.route for target in targets}
@@ -81,7 +80,7 @@ def build_clusters_document(
 
 
 def _list_targets(
-    targets: Iterable[TargetStatus], cluster: Cluster, reasons: PlacementReasons
+    targets: Iterable[TargetStatus], cluster: Cluster, reasons: Placements
 ) -> list[TargetEntry]:
     return [
         TargetEntry(
@@ -96,7 +95,7 @@ def _list_targets(
 
 
 def _list_plain_directories(
-    cluster: Cluster, target_inputs: Container[str], reasons: PlacementReasons
+    cluster: Cluster, target_inputs: Container[str], reasons: Placements
 ) -> list[TargetEntry]:
     """List the directories of plain manifests that no GitOps object deploys."""
     plain = {obj.file for obj in cluster.objects if not obj.is_rendered}

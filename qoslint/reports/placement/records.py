@@ -1,9 +1,13 @@
 """The JSON of a placement: what deploys a source, what puts it in its cluster, and corrections."""
 
+from collections.abc import Sequence
 from enum import StrEnum
-from typing import Annotated, TypedDict
+from typing import Annotated, Protocol, TypedDict
 
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.membership.router import PlacementRule
+from qoslint.discovery.targets import TargetStatus
 from qoslint.reports.common.documents import Choices
 
 CONTEXT_RULE = "context"
@@ -138,3 +142,16 @@ class PlacementJson(TypedDict):
     """None if it has no environment, or if that does not decide its place."""
     corrections: CorrectionsJson | None
     """None if the run has no project, or if the configuration already places the source."""
+
+
+class Placements(Protocol):
+    """The placements of one revision, which `project.placement` works out for the reports."""
+
+    def describe_object(self, obj: KubeObject, cluster: Cluster) -> PlacementJson:
+        """Return the placement of a workload in one of its clusters."""
+
+    def describe_target(self, target: TargetStatus, cluster: Cluster) -> PlacementJson:
+        """Return the placement of a chart, a kustomization or what a deployer names."""
+
+    def describe_files(self, files: Sequence[str], cluster: Cluster) -> PlacementJson:
+        """Return the placement of the first of some manifests, with corrections for them all."""

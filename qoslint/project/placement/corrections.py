@@ -21,7 +21,7 @@ from qoslint.cluster.membership.router import ClusterRouter
 from qoslint.config.loader import Config
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.discovery.targets import Plan
-from qoslint.reports.placement.entries import ConfigEntries
+from qoslint.project.placement.entries import ConfigEntries
 from qoslint.reports.placement.records import (
     CorrectionsJson,
     EnvironmentJson,

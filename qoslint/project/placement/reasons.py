@@ -25,9 +25,9 @@ from qoslint.discovery.inference.entry_points import UnusedCause
 from qoslint.discovery.inference.graph import ARGO_KINDS
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.discovery.targets import Plan, TargetStatus
+from qoslint.project.placement.corrections import Corrections
+from qoslint.project.placement.entries import ConfigEntries
 from qoslint.renderers.kustomize.references import walk_includes, walk_paths
-from qoslint.reports.placement.corrections import Corrections
-from qoslint.reports.placement.entries import ConfigEntries
 from qoslint.reports.placement.records import (
     CONTEXT_RULE,
     DeployerJson,

@@ -1,0 +1,1 @@
+"""Why each source is in its cluster, and the settings that correct that."""

@@ -26,6 +26,7 @@ from qoslint.cluster.membership.members import Placement
 from qoslint.cluster.names import STANDALONE, MadeUpName, is_standalone_name
 from qoslint.cluster.spec import ClusterSpec
 from qoslint.core.grouping import group_by
+from qoslint.discovery.inference.entry_points import UnusedCause
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.inference.variants import DEFAULT_VARIANT, split_variant
 from qoslint.source.document import Route
@@ -115,7 +116,7 @@ class ClusterRouter:
     def _apply_rules(self, route: Route) -> Assignment:
         graph, rule = self._graph, PlacementRule
         owner = self.declared.get(graph.resolve_destination(route.destination))
-        if owner and owner.paths:
+        if owner and owner.paths and not self._is_left_out(route):
             return self._build(route, rule.DESTINATION, listed=[owner.name])
 
         adopted = self._find_adopted_variant(route)
@@ -135,6 +136,16 @@ class ClusterRouter:
         if adopted in graph.evidence:
             return self._build(route, rule.ADOPTED, detected=[adopted])
         return self._build(route, rule.STANDALONE)
+
+    def _is_left_out(self, route: Route) -> bool:
+        """Return whether a route starts at an unused entry point, and no cluster lists it.
+
+        Its destination then says only where it would go if someone applied it.
+        """
+        unused = self._graph.unused.get(Route(route.file, route.variant))
+        if unused is None or unused.cause is UnusedCause.NO_CLUSTER:
+            return False
+        return not (route.listed.path or self._match_start(route))
 
     def _build(
         self,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import posixpath
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from qoslint.discovery.inference.flux_clusters import is_bootstrap
 from qoslint.gitops.objects import TargetResolution
@@ -40,6 +40,28 @@ def drop_bootstrapped_roots(
         synced.update(files - {target.file})
     synced.difference_update(cluster_paths)
     return [result for result in results if result.target.file not in synced]
+
+
+def find_replaced_kustomizations(
+    results: Iterable[RenderResult], list_controllers: Callable[[str], Iterable[str]]
+) -> set[str]:
+    """Return each kustomization in `flux-system/` whose place the synced build takes.
+
+    Suppose that east/kustomization.yaml lists the files of east/flux-system/ one by one. Flux then
+    runs its controllers as that build has them, and never applies the kustomization beside them.
+
+    `list_controllers` gives the files with workloads that the kustomization in a file lists.
+    """
+    replaced = set()
+    for result in results:
+        target, inputs = result.target, result.inputs
+        directory = posixpath.basename(posixpath.dirname(target.file))
+        if result.errors or directory != "flux-system" or not is_bootstrap(target):
+            continue
+        is_bypassed = target.declared_at.file in inputs and target.file not in inputs
+        if is_bypassed and any(file in inputs for file in list_controllers(target.file)):
+            replaced.add(target.file)
+    return replaced
 
 
 def _is_unlisted_bootstrap(result: RenderResult) -> bool:

@@ -1,4 +1,4 @@
-"""The two settings that correct a placement: list the source under a cluster, or exclude it.
+"""The settings that correct a placement: list a source under a cluster, or exclude it.
 
 Neither may affect another source. With these overlays, of which Flux deploys only prod:
 
@@ -13,23 +13,18 @@ from __future__ import annotations
 
 import posixpath
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 from functools import cached_property
 
-from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.membership.router import ClusterRouter
-from qoslint.config.loader import Config
+from qoslint.cluster.names import STANDALONE
 from qoslint.discovery.layout import CHART_FILE
-from qoslint.discovery.targets import Plan
 from qoslint.project.placement.entries import ConfigEntries
-from qoslint.reports.placement.records import (
-    CorrectionsJson,
-    EnvironmentJson,
-    ListingJson,
-)
+from qoslint.project.placement.readers import Readers, get_source
+from qoslint.project.state import ProjectState
+from qoslint.reports.placement.records import CorrectionsJson, ListingJson
 from qoslint.source.document import Route
 from qoslint.source.files.exclusion import format_exclude_pattern
-from qoslint.source.files.paths import find_enclosing, iter_parents
+from qoslint.source.files.paths import find_enclosing, is_under_any
 from qoslint.source.files.remote import is_mounted
 
 _EXAMPLE_CLUSTER = "my-cluster"
@@ -38,121 +33,72 @@ _EXAMPLE_CLUSTER = "my-cluster"
 class Corrections:
     """The corrections for the sources of one revision. A source is the start of a route."""
 
-    def __init__(
-        self,
-        config: Config,
-        entries: ConfigEntries,
-        plan: Plan,
-        router: ClusterRouter,
-        clusters: Sequence[Cluster],
-    ) -> None:
-        """Store the arguments. `clusters` has all clusters and variants."""
-        self._config, self._entries, self._plan, self._router = config, entries, plan, router
-        self._clusters = clusters
+    def __init__(self, state: ProjectState) -> None:
+        """Store the state. Each index is built when it is first needed."""
+        self._state, self._router = state, state.selector.router
+        self._plan = plan = state.discovery.plan
+        self._variants = plan.graph.variants
+        self.entries = ConfigEntries(state.config)
+        self.readers = Readers(plan)
 
-    def find(
-        self, routes: Sequence[Route], environment: EnvironmentJson | None
-    ) -> CorrectionsJson | None:
-        """Return the corrections for one target, or for the manifests of one directory."""
-        variants = self._plan.graph.variants
-        if self._config.directory is None or not variants.is_inside_project(routes[0].file):
+    def find(self, routes: Sequence[Route], variant: str) -> CorrectionsJson | None:
+        """Return the corrections for one target, or for some manifests of one directory."""
+        if not self._is_configurable(routes[0]):
             return None
-        sources = {Route(route.file, route.variant) for route in routes}
+        readers, start = self.readers, routes[0].file
+        sources = set(map(get_source, routes))
         is_standalone = self._router.is_standalone(routes[0])
-        start = routes[0].file
-        siblings = self._starts[start] - sources
-        shares_chart = _is_chart(start) and bool(siblings or self._users[start] - sources)
+        siblings = readers.find_sources(start) - sources
+        shares_chart = _is_chart(start) and bool(siblings or readers.find_readers(start) - sources)
         exclude_chart = []
         if shares_chart and is_standalone and all(map(self._router.is_standalone, siblings)):
-            exclude_chart = self._list_patterns(sources | siblings, with_inputs=True)
-        cluster = self._choose_cluster(routes[0], environment["name"] if environment else "")
+            exclude_chart = self._list_patterns(sources | siblings)
+
+        if is_standalone:
+            cluster = self.choose_cluster(routes[0], variant)
+            listing, exclude = self.find_listing([routes], cluster), self._list_patterns(sources)
+        else:
+            listing, exclude = None, self._list_entry_patterns(get_source(routes[0]))
         return {
-            "listing": self._find_listing(sources, cluster) if is_standalone else None,
-            "exclude": self._list_patterns(sources, with_inputs=is_standalone),
+            "listing": listing,
+            "exclude": exclude,
             "sharesChart": shares_chart,
             "excludeChart": exclude_chart,
-            "hasExclude": "exclude" in self._entries.get_fields(),
+            "hasExclude": self.entries.has_key("exclude"),
         }
 
     def add_neighbors(self, routes: Sequence[Route]) -> list[Route]:
-        """Add the other manifests of a directory, such as Services, if one path then names all."""
-        directory, names = posixpath.dirname(routes[0].file), self._router.find_names(routes[0])
-        neighbors = self._users[directory].difference(routes)
-        for other in neighbors:
-            is_manifest = other not in self._target_sources
-            is_beside = directory and posixpath.dirname(other.file) == directory
-            if not (is_manifest and is_beside and self._router.find_names(other) == names):
-                return list(routes)
-        return [*routes, *sorted(neighbors)]
+        """Add the other manifests of a directory, such as claims, that are in the same place."""
+        names = self._router.find_names(routes[0])
+        manifests = self.readers.list_manifests(posixpath.dirname(routes[0].file))
+        others = (item for item in manifests if self._router.find_names(item) == names)
+        return [*routes, *sorted(set(others).difference(routes))]
 
-    def _list_patterns(self, sources: set[Route], *, with_inputs: bool) -> list[str]:
-        """Return the patterns that exclude some sources. A lone manifest is named as a file."""
-        variants = self._plan.graph.variants
-        own = self._find_own_files(sources, with_inputs=with_inputs)
-        files = {file for file in own if variants.is_inside_project(file) and not is_mounted(file)}
-        counts = Counter(map(posixpath.dirname, files))
-        groups = [i for i in files if i in self._build_files or counts[posixpath.dirname(i)] > 1]
-        directories = {self._widen(file, sources) for file in groups} - files
-        patterns = []
-        for path in sorted(files | directories):
-            if find_enclosing(path, directories) is None:
-                pattern = format_exclude_pattern(variants.to_project_path(path))
-                patterns.append(f"{pattern}/" if path in directories else pattern)
-        return patterns
+    def find_listing(self, groups: Iterable[Sequence[Route]], cluster: str) -> ListingJson | None:
+        """Return the setting that moves exactly these standalone routes into a cluster.
 
-    def _find_own_files(self, sources: set[Route], *, with_inputs: bool) -> set[str]:
-        """Return the files that only these sources read. A deployer may go without its inputs."""
-        starts = {source.file for source in sources}
-        inputs = {file for source in sources for file in self._inputs[source]}
-        own = {file for file in inputs if self._users[file] <= sources}
-        if any(map(_is_chart, starts)):
-            return own  # If others read the chart, these are its values files.
-        if not all(self._starts[file] <= sources for file in starts):
-            return set()  # A helmfile or bundle has other environments too.
-        return own | starts if with_inputs or starts & self._build_files else starts
-
-    def _find_listing(self, sources: set[Route], cluster: str) -> ListingJson | None:
-        source = min(sources)
-        # Of a chart with environments, a cluster gets only the one that has its name. Of a
-        # helmfile, it gets them all.
-        is_detected = source.file in self._plan.detected_variants
-        has_environments = is_detected or bool(source.variant)
-        is_chosen_by_name = is_detected and cluster == source.variant
-        if has_environments and not is_chosen_by_name:
-            return None
-        files = [item.file for item in sources]
-        is_whole = source.file in self._build_files or len(files) > 1
-        listed = {self._widen(file, sources) if is_whole else file for file in files}
-        paths = sorted(map(self._plan.graph.variants.to_project_path, listed))
-        return self._build_listing(cluster, paths)
-
-    def _build_listing(self, cluster: str, paths: list[str]) -> ListingJson:
-        """Return a setting that changes nothing else.
-
-        `paths` make a cluster complete by default, and end all guesses once every entry has them.
-        With them, the entry's name no longer stands for its `destination` when charts are rendered.
+        Each group is one target, or some manifests of one directory. The result is None if `paths`
+        cannot move one of them.
         """
-        entry = self._entries.get_fields(cluster)
-        if entry:
-            into = "paths" if "paths" in entry else "entry"
-        else:
-            into = "clusters" if "clusters" in self._entries.get_fields() else "file"
-        return {
-            "cluster": cluster,
-            "paths": paths,
-            "into": into,
-            "at": self._entries.locate_cluster(cluster),
-            "needsIncomplete": entry.keys().isdisjoint(("paths", "complete")),
-            "needsDestination": into == "entry" and "destination" not in entry,
-            "needsStandalone": self._without_paths <= {cluster},
-        }
+        moved: set[Route] = set()
+        listed: set[str] = set()
+        for routes in groups:
+            if not self._can_list(routes[0], cluster):
+                return None
+            sources = self._add_supporting(set(map(get_source, routes)))
+            moved |= sources
+            files = {item.file for item in sources}
+            is_whole = len(files) > 1 or self.readers.is_build_file(routes[0].file)
+            listed.update(self._widen(file, sources) if is_whole else file for file in files)
+        paths = sorted(map(self._variants.to_project_path, listed))
+        return self._build_listing(cluster, paths, moved)
 
-    def _choose_cluster(self, route: Route, variant: str) -> str:
+    def choose_cluster(self, route: Route, variant: str) -> str:
         """Return the cluster for the example: the destination, that of the variant, or the first.
 
         The `paths` of another cluster cannot take a route from a configured destination.
         """
-        names = self._listable_clusters
+        names = self.listable_clusters
         destination = self._plan.graph.resolve_destination(route.destination)
         if destination and (name := self._router.name_cluster(destination)) in names:
             return name
@@ -160,68 +106,140 @@ class Corrections:
             return variant
         return next(iter(names), _EXAMPLE_CLUSTER)
 
-    def _widen(self, file: str, sources: set[Route]) -> str:
-        """Return the directory of a file if only these sources use it, and otherwise the file."""
-        directory = posixpath.dirname(file)
-        is_inside = directory and self._plan.graph.variants.is_inside_project(directory)
-        return directory if is_inside and self._users[directory] <= sources else file
-
     @cached_property
-    def _listable_clusters(self) -> Collection[str]:
+    def listable_clusters(self) -> Collection[str]:
         """The names of the clusters that have, or can get, an entry with `paths`."""
         names = []
-        for cluster in self._clusters:
-            entry = self._entries.get_fields(cluster.name)
+        for cluster in (item.cluster for item in self._state.all_clusters):
+            entry = self.entries.get_fields(cluster.name)
             is_named = "name" in entry or (not entry and cluster.name in self._plan.graph.evidence)
             if cluster.variant is None and is_named:
                 names.append(cluster.name)
         return dict.fromkeys(sorted(names))
+
+    def _is_configurable(self, route: Route) -> bool:
+        has_project = self._state.config.directory is not None
+        return has_project and self._variants.is_inside_project(route.file)
+
+    def _can_list(self, route: Route, cluster: str) -> bool:
+        """Return whether listing the file of a route gives a cluster that route, and no other."""
+        destination = self._plan.graph.resolve_destination(route.destination)
+        owner = self._router.declared.get(destination)
+        if not self._is_configurable(route) or (owner and owner.name != cluster):
+            return False
+        # Of a chart with environments, a cluster gets only the one that has its name. Of a
+        # helmfile, it gets them all.
+        if route.file in self._plan.detected_variants:
+            return route.variant == cluster
+        if route.variant:
+            charts = self._state.config.rendering.charts
+            return route.variant == cluster and posixpath.dirname(route.file) in charts
+        return True
+
+    def _add_supporting(self, sources: set[Route]) -> set[Route]:
+        """Add the claims, quotas and other manifests of a directory if no workload stays there."""
+        if self.readers.is_target(min(sources)):
+            return sources
+        neighbors = set(self.add_neighbors(sorted(sources)))
+        return neighbors if self._workload_routes.isdisjoint(neighbors - sources) else sources
+
+    def _build_listing(self, cluster: str, paths: list[str], moved: Set[Route]) -> ListingJson:
+        """Return a setting that changes nothing else.
+
+        `paths` make a cluster complete by default, and end all guesses once every entry has them.
+        With them, the entry's name no longer stands for its `destination` when charts are rendered.
+        """
+        entry = self.entries.get_fields(cluster)
+        if entry:
+            into = "paths" if "paths" in entry else "entry"
+        else:
+            into = "clusters" if self.entries.has_key("clusters") else "file"
+        return {
+            "cluster": cluster,
+            "paths": paths,
+            "into": into,
+            "at": self.entries.locate_cluster(cluster),
+            "needsIncomplete": entry.keys().isdisjoint(("paths", "complete")),
+            "needsDestination": into == "entry" and "destination" not in entry,
+            "needsStandalone": self._without_paths <= {cluster},
+            "needsStandaloneEnvironment": not entry and self._adopts_others(cluster, moved),
+        }
+
+    def _adopts_others(self, cluster: str, moved: Set[Route]) -> bool:
+        """Return whether a new entry for a cluster of GitOps would adopt further sources."""
+        is_kept_apart = bool(self.entries.get_fields(f"{STANDALONE}/{cluster}"))
+        if is_kept_apart or cluster not in self._plan.graph.evidence:
+            return False
+        return not self._adoptable.get(cluster, set()) <= moved
+
+    def _list_entry_patterns(self, source: Route) -> list[str]:
+        """Return the patterns for an entry point alone. What it deploys is then checked by itself.
+
+        A chart can only be excluded together with its templates.
+        """
+        if _is_chart(source.file):
+            chart = [posixpath.dirname(source.file) or "."]
+            own = (file for file in self._find_own_files({source}) if is_under_any(chart, file))
+            return self._format_patterns(own, {source})
+        if self.readers.find_sources(source.file) - {source}:
+            return []  # A helmfile has other environments too.
+        return [format_exclude_pattern(self._variants.to_project_path(source.file))]
+
+    def _list_patterns(self, sources: Set[Route]) -> list[str]:
+        """Return the patterns that exclude some sources, with all that only they read."""
+        return self._format_patterns(self._find_own_files(sources), sources)
+
+    def _find_own_files(self, sources: Set[Route]) -> set[str]:
+        readers, starts = self.readers, {source.file for source in sources}
+        inputs = {file for source in sources for file in readers.list_inputs(source)}
+        own = {file for file in inputs if readers.find_readers(file) <= sources}
+        if any(map(_is_chart, starts)):
+            return own  # If others read the chart, these are its values files.
+        if not all(readers.find_sources(file) <= sources for file in starts):
+            return set()  # A helmfile or bundle has other environments too.
+        return own | starts
+
+    def _format_patterns(self, own: Iterable[str], sources: Set[Route]) -> list[str]:
+        """Return the patterns for some files. A lone manifest is named as a file."""
+        files = {i for i in own if self._variants.is_inside_project(i) and not is_mounted(i)}
+        counts = Counter(map(posixpath.dirname, files))
+        groups = [
+            file
+            for file in files
+            if self.readers.is_build_file(file) or counts[posixpath.dirname(file)] > 1
+        ]
+        directories = {self._widen(file, sources) for file in groups} - files
+        patterns = []
+        for path in sorted(files | directories):
+            if find_enclosing(path, directories) is None:
+                pattern = format_exclude_pattern(self._variants.to_project_path(path))
+                patterns.append(f"{pattern}/" if path in directories else pattern)
+        return patterns
+
+    def _widen(self, file: str, sources: Set[Route]) -> str:
+        """Return the directory of a file if only these sources use it, and otherwise the file."""
+        directory = posixpath.dirname(file)
+        is_inside = directory and self._variants.is_inside_project(directory)
+        return directory if is_inside and self.readers.find_readers(directory) <= sources else file
+
+    @cached_property
+    def _adoptable(self) -> Mapping[str, set[Route]]:
+        """For each variant, the sources that a configured cluster of that name adopts."""
+        sources: dict[str, set[Route]] = defaultdict(set)
+        for route in {part.route for part in self._plan.parts if any(part.summary.kinds)}:
+            if self._router.is_standalone(route) and not self._plan.graph.is_ignored(route):
+                sources[self._variants.find(route)].add(get_source(route))
+        return sources
 
     @cached_property
     def _without_paths(self) -> set[str]:
         return {spec.name for spec in self._router.declared.values() if not spec.paths}
 
     @cached_property
-    def _build_files(self) -> frozenset[str]:
-        layout = self._plan.layout
-        charts = (posixpath.join(directory, CHART_FILE) for directory in layout.charts)
-        return layout.kustomization_files.union(charts)
-
-    @cached_property
-    def _inputs(self) -> Mapping[Route, set[str]]:
-        """The files that each source reads, directly or through what it deploys."""
-        inputs: dict[Route, set[str]] = defaultdict(set)
-        for part in self._plan.parts:
-            inputs[Route(part.route.file, part.route.variant)].add(part.route.file)
-        for target in self._plan.targets:
-            source = Route(target.route.file, target.route.variant)
-            inputs[source].update(target.files, target.inputs)
-        return inputs
-
-    @cached_property
-    def _target_sources(self) -> set[Route]:
-        return {Route(target.route.file, target.route.variant) for target in self._plan.targets}
-
-    @cached_property
-    def _starts(self) -> Mapping[str, set[Route]]:
-        """The sources that start at each file, one for each of its environments."""
-        return _index_sources((source.file, source) for source in self._inputs)
-
-    @cached_property
-    def _users(self) -> Mapping[str, set[Route]]:
-        """The sources that read each file, or a file in each directory."""
-        return _index_sources(
-            (path, source)
-            for source, files in self._inputs.items()
-            for path in files.union(*map(iter_parents, files))
-        )
-
-
-def _index_sources(pairs: Iterable[tuple[str, Route]]) -> Mapping[str, set[Route]]:
-    sources: dict[str, set[Route]] = defaultdict(set)
-    for path, source in pairs:
-        sources[path].add(source)
-    return sources
+    def _workload_routes(self) -> set[Route]:
+        """The routes that have a workload, or may have one in a part that is not loaded."""
+        inventory = self._state.inventory
+        return {item.route for item in inventory.items if item.workloads} | inventory.skipped_routes
 
 
 def _is_chart(file: str) -> bool:

@@ -28,6 +28,10 @@ class ConfigEntries:
             return {}
         return as_mapping(file.get_value(() if cluster is None else self._clusters[cluster][1]))
 
+    def has_key(self, key: str) -> bool:
+        """Return whether the top level has a key, which a correction must then extend."""
+        return key in self.get_fields()
+
     def locate_cluster(self, name: str) -> PlaceJson | None:
         """Return the line of a cluster's entry, or None if it has none."""
         return self._locate(self._clusters[name][1]) if name in self._clusters else None

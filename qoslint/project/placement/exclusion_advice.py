@@ -7,17 +7,19 @@ has `prod/kustomization.yaml` instead of the directory.
 
 from __future__ import annotations
 
-import json
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, filterfalse
 from posixpath import basename, dirname
 
+from qoslint.config.corrections import Correction, format_corrections
 from qoslint.core.fields import get_str
 from qoslint.core.results.findings import Notice, NoticeKind, Severity
 from qoslint.core.results.verdicts import DeploymentStatus
 from qoslint.discovery.targets import Plan
 from qoslint.engine.runner import Violation
 from qoslint.project.error_evidence import find_subject_document
+from qoslint.project.placement.entries import ConfigEntries
+from qoslint.project.placement.readers import Readers, get_source
 from qoslint.project.selection.types import get_route
 from qoslint.project.state import ProjectState
 from qoslint.renderers.kustomize.references import walk_includes
@@ -58,10 +60,8 @@ def suggest_error_exclusion(
     if not paths or paths & {"", "/"}:  # Excluding the project leaves nothing.
         return
     listed = [format_exclude_pattern(path) for path in sorted(paths)[:_MAX_PATTERNS]]
-    patterns = json.dumps(listed, ensure_ascii=False)
-    message = (
-        f"If the files with errors are not deployed, add `exclude: {patterns}` to .qoslint.yaml."
-    )
+    correction = Correction("exclude", listed, ConfigEntries(state.config).has_key("exclude"))
+    message = f"If the files with errors are not deployed, {format_corrections([correction])}."
     if len(paths) > _MAX_PATTERNS:
         message += f" Run again for the other {len(paths) - _MAX_PATTERNS}."
     yield Notice(message, kind=NoticeKind.HINT)
@@ -87,9 +87,16 @@ def _list_paths(errors: Sequence[Violation], state: ProjectState) -> set[str]:
     # What a healthy kustomization includes is still checked only through that kustomization.
     used = set(walk_includes(builds, plan.layout.kustomizations))
     unused = {file for file in files if _get_input_path(file) not in used}
-    others = {target.route.file for target in plan.targets} - files
-    kept = builds.union(*map(iter_parents, (*builds, *others, *configured)))
-    return _widen_to_directories((roots | unused) - configured, kept, plan)
+    readers, failing = Readers(plan), set(map(get_source, routes))
+    kept = builds.union(*map(iter_parents, (*builds, *configured)))
+
+    def is_kept(path: str) -> bool:
+        """Return whether something else needs a file, or a file in a directory."""
+        others = readers.find_readers(path) - failing
+        return path in kept or any(map(readers.is_target, others))
+
+    excluded = roots.union(filterfalse(is_kept, unused)) - configured
+    return _widen_to_directories(excluded, is_kept, plan)
 
 
 def _has_healthy_environment(files: set[str], failing: set[Route], plan: Plan) -> bool:
@@ -105,13 +112,17 @@ def _list_builds(kustomization_files: Iterable[str], plan: Plan) -> set[str]:
     return {path for path in directories if get_str(contents, path, "kind") != "Component"}
 
 
-def _widen_to_directories(files: Iterable[str], kept: set[str], plan: Plan) -> set[str]:
-    """Replace the file of each chart or kustomization with its directory, unless that is `kept`."""
+def _widen_to_directories(
+    files: Iterable[str], is_kept: Callable[[str], bool], plan: Plan
+) -> set[str]:
+    """Replace the file of each chart or kustomization with its directory, unless that is kept."""
     paths = set()
     for file in files:
         path = _get_input_path(file)
-        if path not in kept:
-            paths.add(file if path == file else f"{path}/")
+        if path == file:
+            paths.add(file)
+        elif not is_kept(path):
+            paths.add(f"{path}/")
         elif path in plan.layout.kustomizations:
             paths.add(file)
         else:

@@ -18,15 +18,14 @@ from typing import NamedTuple
 
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.cluster.membership.router import ClusterRouter, PlacementRule
-from qoslint.config.loader import Config
+from qoslint.cluster.membership.router import PlacementRule
 from qoslint.core.grouping import group_by
 from qoslint.discovery.inference.entry_points import UnusedCause
 from qoslint.discovery.inference.graph import ARGO_KINDS
 from qoslint.discovery.layout import CHART_FILE
-from qoslint.discovery.targets import Plan, TargetStatus
+from qoslint.discovery.targets import TargetStatus
 from qoslint.project.placement.corrections import Corrections
-from qoslint.project.placement.entries import ConfigEntries
+from qoslint.project.state import ProjectState
 from qoslint.renderers.kustomize.references import walk_includes, walk_paths
 from qoslint.reports.placement.records import (
     CONTEXT_RULE,
@@ -60,13 +59,12 @@ class _Status(NamedTuple):
 class PlacementReasons:
     """The placements of the sources of one revision."""
 
-    def __init__(
-        self, config: Config, plan: Plan, router: ClusterRouter, clusters: Sequence[Cluster]
-    ) -> None:
-        """Store the arguments. `clusters` has all clusters and variants, selected or not."""
-        self._config, self._plan, self._graph, self._router = config, plan, plan.graph, router
-        self._entries = ConfigEntries(config)
-        self._corrections = Corrections(config, self._entries, plan, router, clusters)
+    def __init__(self, state: ProjectState) -> None:
+        """Store the state, which has all clusters and variants, selected or not."""
+        self._config, self._router = state.config, state.selector.router
+        self._plan, self._graph = state.discovery.plan, state.discovery.plan.graph
+        self._corrections = Corrections(state)
+        self._entries = self._corrections.entries
 
     def describe_object(self, obj: KubeObject, cluster: Cluster) -> PlacementJson:
         """Return the placement of a workload in one of its clusters."""
@@ -115,7 +113,7 @@ class PlacementReasons:
         is_correctable = rule in (PlacementRule.STANDALONE, PlacementRule.ENTRY_POINT)
         corrections = None
         if is_correctable and status.deployment not in (Deployment.GIVEN, Deployment.EXPORTED):
-            corrections = self._corrections.find(routes, environment)
+            corrections = self._corrections.find(routes, environment["name"] if environment else "")
         destination = self._graph.resolve_destination(route.destination)
         has_destination = destination not in ("", self._graph.hub)
         is_guessed = not has_destination and not assignment.detected.isdisjoint(self._graph.guessed)

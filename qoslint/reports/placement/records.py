@@ -97,6 +97,8 @@ class ListingJson(TypedDict):
     """Whether to add `destination` too, so that the entry's settings still reach its releases."""
     needsStandalone: bool
     """Whether to add the entry `standalone` too, so that all other sources are still checked."""
+    needsStandaloneEnvironment: bool
+    """Whether to add the entry `standalone/CLUSTER` too, so that the cluster adopts no source."""
 
 
 class CorrectionsJson(TypedDict):

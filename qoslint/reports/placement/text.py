@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import json
-from collections.abc import Sequence
-
 from qoslint.cluster.membership.router import PlacementRule
 from qoslint.cluster.names import STANDALONE, describe_place
+from qoslint.config.corrections import Correction, format_corrections
 from qoslint.core.schema import Json
-from qoslint.core.text import join_with_and
 from qoslint.reports.placement.records import (
     CONTEXT_RULE,
     CorrectionsJson,
@@ -18,7 +15,6 @@ from qoslint.reports.placement.records import (
     PlaceJson,
     PlacementJson,
 )
-from qoslint.source.edit.annotated_yaml import format_flow_value
 
 _DEPLOYMENTS = {
     Deployment.DEPLOYED: "By {deployer}, from the entry point {source}.",
@@ -130,7 +126,7 @@ def _describe_rule(placement: PlacementJson, cluster: str) -> str:
 
 def _advise_listing(placement: PlacementJson, corrections: CorrectionsJson) -> str:
     if listing := corrections["listing"]:
-        edit = _format_listing(listing)
+        edit = format_listing(listing)
         return f"If it is deployed to a cluster, such as {listing['cluster']}, {edit}."
     environment = placement["environment"]
     if environment and environment["source"] in _STATED:
@@ -145,28 +141,27 @@ def _advise_listing(placement: PlacementJson, corrections: CorrectionsJson) -> s
     )
 
 
-def _format_listing(listing: ListingJson) -> str:
-    paths, at = listing["paths"], _format_place(listing["at"])
-    if listing["into"] == "paths":
-        quoted = join_with_and(f"`{format_flow_value(path)}`" for path in paths)
-        return f"add {quoted} to the `paths` of the entry at {at}"
-
-    entry: dict[str, Json] = {"name": listing["cluster"], "paths": paths}
+def format_listing(listing: ListingJson) -> str:
+    """Return the clause that says what to add to the configuration, and where."""
+    name, into, at = listing["cluster"], listing["into"], _format_place(listing["at"])
+    fields: dict[str, Json] = {"paths": listing["paths"]}
     if listing["needsIncomplete"]:
-        entry["complete"] = False
+        fields["complete"] = False
     if listing["needsDestination"]:
-        entry["destination"] = listing["cluster"]
-    others = [{"name": STANDALONE}] if listing["needsStandalone"] else []
-    if listing["into"] == "file":
-        return f"add `clusters: {format_flow_value([entry, *others])}` to .qoslint.yaml"
-    if listing["into"] == "clusters":
-        quoted = join_with_and(f"`{format_flow_value(item)}`" for item in (entry, *others))
-        return f"add {quoted} to the list under `clusters` in .qoslint.yaml"
-    fields = (f"`{key}: {format_flow_value(entry[key])}`" for key in entry if key != "name")
-    edit = f"add {join_with_and(fields)} to the entry at {at}"
-    if others:
-        edit += f", and `{format_flow_value(others[0])}` to the list under `clusters`"
-    return edit
+        fields["destination"] = name
+
+    corrections, entries = [], []
+    if into in ("paths", "entry"):
+        corrections = [Correction(key, fields[key], into == key, at) for key in fields]
+    else:
+        entries.append({"name": name, **fields})
+    if listing["needsStandalone"] and into != "paths":
+        entries.append({"name": STANDALONE})
+    if listing["needsStandaloneEnvironment"]:
+        entries.append({"name": f"{STANDALONE}/{name}"})
+    if entries:
+        corrections.append(Correction("clusters", entries, extends=into != "file"))
+    return format_corrections(corrections)
 
 
 def _advise_removal(placement: PlacementJson, corrections: CorrectionsJson) -> str:
@@ -193,12 +188,8 @@ def _advise_removal(placement: PlacementJson, corrections: CorrectionsJson) -> s
     return " ".join(sentences)
 
 
-def _format_exclusion(patterns: Sequence[str], corrections: CorrectionsJson) -> str:
-    quoted = [json.dumps(pattern, ensure_ascii=False) for pattern in patterns]
-    if corrections["hasExclude"]:
-        items = join_with_and(f"`{pattern}`" for pattern in quoted)
-        return f"add {items} to the list under `exclude` in .qoslint.yaml"
-    return f"add `exclude: [{', '.join(quoted)}]` to .qoslint.yaml"
+def _format_exclusion(patterns: list[str], corrections: CorrectionsJson) -> str:
+    return format_corrections([Correction("exclude", patterns, corrections["hasExclude"])])
 
 
 def _format_place(place: PlaceJson | None) -> str:

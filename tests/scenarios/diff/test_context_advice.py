@@ -4,7 +4,9 @@ import re
 
 import pytest
 
+from tests.pasting import CONFIG, paste
 from tests.scenarios.diff.builders import LOOSE, POD, TIGHT, check
+from tests.scenarios.inputs.builders import list_pods
 
 QUOTA = """\
 apiVersion: v1
@@ -68,6 +70,106 @@ def test_limit_range_without_a_namespace_is_told_to_state_it(history):
 
     history.commit({"platform/shop.yaml": TIGHT, ".qoslint.yaml": "context: [platform/shop.yaml]"})
     assert "QOS203" in history.run("check").stdout
+
+
+CPU_QUOTA = QUOTA.replace("limits.memory: 1Gi", "limits.cpu: 4")
+CPU_DEFAULTS = """\
+apiVersion: v1
+kind: LimitRange
+metadata: {name: defaults, namespace: shop}
+spec: {limits: [{type: Container, default: {cpu: 2}, defaultRequest: {cpu: 10m}}]}
+"""
+UNLIMITED = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: nightly, namespace: shop}
+spec: {containers: [{name: app, image: app, resources: {requests: {memory: 1Gi}}}]}
+"""
+LIMITED = UNLIMITED.replace("nightly", "web").replace("1Gi}", "1Gi}, limits: {cpu: 1}")
+CLAIM = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data, namespace: shop}}"
+
+
+def build_chart(*objects):
+    files = {f"chart/templates/{number}.yaml": text for number, text in enumerate(objects)}
+    return files | {
+        "chart/Chart.yaml": "{apiVersion: v2, name: shop, version: 1.0.0}",
+        CONFIG: "charts: [{path: chart, environments: {prod: {namespace: shop}}}]\n",
+    }
+
+
+def build_overlay(*objects):
+    return {
+        "overlays/prod/all.yaml": "\n---\n".join(objects),
+        "overlays/prod/kustomization.yaml": "resources: [all.yaml]",
+    }
+
+
+def build_manifest(*objects):
+    return {"prod/all.yaml": "\n---\n".join(objects)}
+
+
+def build_directory(*objects):
+    return {f"prod/{number}.yaml": text for number, text in enumerate(objects)}
+
+
+def follow(history, files):
+    advice = find_help(history, "QOS216").partition(" Otherwise")[0]
+    history.commit({CONFIG: paste(files.get(CONFIG, ""), advice)})
+
+
+@pytest.mark.parametrize("build", [build_chart, build_overlay, build_manifest])
+def test_source_with_pods_is_listed_under_paths(history, build):
+    files = build(CPU_QUOTA, LIMITED) | {"jobs/nightly.yaml": UNLIMITED}
+    assert "`context" not in find_help(history.commit(files), "QOS216")
+
+    follow(history, files)
+
+    assert sorted(list_pods(history.repository)["prod"].split()) == ["nightly", "web"]
+    assert [rule for rule in list_rules(check(history)[1]) if rule[3] in "28"] == ["QOS802"]
+
+
+@pytest.mark.parametrize("build", [build_overlay, build_directory])
+def test_source_with_a_claim_is_listed_under_paths(history, build):
+    history.commit(build(CPU_QUOTA, CLAIM) | {"jobs/nightly.yaml": UNLIMITED})
+    assert "`clusters: [{name: prod, paths: [jobs/nightly.yaml, " in find_help(history, "QOS216")
+
+
+@pytest.mark.parametrize("build", [build_chart, build_overlay, build_manifest, build_directory])
+def test_quota_is_tried_with_the_limit_range_of_its_source(history, build):
+    history.commit(build(CPU_QUOTA, CPU_DEFAULTS) | {"jobs/nightly.yaml": UNLIMITED})
+    assert "QOS216" not in list_rules(check(history)[1])
+
+
+def test_context_has_each_file_that_was_tried(history):
+    small = CPU_QUOTA.replace("cpu: 4", "cpu: 1")
+    files = build_directory(small, CPU_DEFAULTS) | {"jobs/nightly.yaml": UNLIMITED}
+    _, report = check(history.commit(files))
+    [message] = (item["message"] for item in report["findings"] if item["rule"] == "QOS216")
+    assert "whether ResourceQuota team" in message
+    assert "`context: [prod/0.yaml, prod/1.yaml]`" in find_help(history, "QOS216")
+
+
+def test_context_is_relative_to_the_configuration_and_extends_its_list(history):
+    files = {
+        f"k8s/{CONFIG}": "context: [classes.yaml]\n",
+        "k8s/classes.yaml": "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}",
+        "k8s/prod/quota.yaml": CPU_QUOTA,
+        "k8s/jobs/nightly.yaml": UNLIMITED,
+    }
+    _, report = check(history.commit(files), "k8s")
+    [advice] = (item["help"] for item in report["findings"] if item["rule"] == "QOS216")
+
+    config = paste(files[f"k8s/{CONFIG}"], advice.partition(" Otherwise")[0])
+
+    assert "QOS802" in list_rules(check(history.commit({f"k8s/{CONFIG}": config}), "k8s")[1])
+
+
+def test_workload_beside_the_object_is_told_to_state_its_namespace(history):
+    history.commit(build_overlay(CPU_QUOTA, UNLIMITED.replace(", namespace: shop", "")))
+    assert find_help(history, "QOS216") == (
+        "If the workload is deployed to the namespace shop, state that in its `metadata.namespace`."
+    )
+    assert "QOS802" in list_rules(check(history.commit(build_overlay(CPU_QUOTA, UNLIMITED)))[1])
 
 
 RIVALS = {"east/limits.yaml": TIGHT, "west/limits.yaml": LOOSE, "apps/pod.yaml": POD}

@@ -37,9 +37,10 @@ def patched(directory, patch, *resources):
 def check(repository):
     """Return the patterns of the note, and whether there are errors."""
     report = repository.check()
-    match = re.search("`exclude: (.*?)`", " ".join(item.message for item in report.notices))
+    notes = " ".join(item.message for item in report.notices)
+    match = re.search("add (.*?) to the list under `exclude`|`exclude: (.*?)`", notes)
     has_errors = any(item.severity is Severity.ERROR for item in report.findings)
-    return json.loads(match[1]) if match else [], has_errors
+    return re.findall('"(.*?)"', match[0]) if match else [], has_errors
 
 
 def exclude(repository, patterns):
@@ -116,6 +117,12 @@ def test_only_the_way_to_the_error_is_excluded(repository, files, patterns):
     assert check(exclude(repository, [])) == (patterns, True)
     assert check(exclude(repository, patterns)) == ([], False)
     assert list_names(repository) == {"web"}
+
+
+def test_directory_that_another_deployer_reads_is_not_excluded(repository):
+    deployed = {"app.yaml": app("data", "db/data"), "db/data/web.yaml": deployment("web", GOOD)}
+    repository.write({".qoslint.yaml": REMOTES} | base("db", BAD) | deployed)
+    assert check(repository) == (["/db/app.yaml", "/db/kustomization.yaml"], True)
 
 
 @pytest.mark.parametrize(

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.builders import deployment
 from tests.scenarios.diff.builders import check
 from tests.scenarios.inputs.builders import REMOTES, URL, flux, list_pods, list_rules, sized_pod
 
@@ -145,3 +146,44 @@ def test_sparse_checkout_reads_a_sourceignore_under_its_paths(history):
     hidden = {"apps/notes.yaml": "owner: shop\n", "apps/.sourceignore": "notes.yaml\n"}
     sparse = make_cluster("sparseCheckout: [apps, clusters]")
     assert judge_change(history, make_cluster() | hidden, sparse) == (0, [])
+
+
+def make_bootstrap(listed, resources="{requests: {memory: 1Gi}}"):
+    """Return a cluster whose kustomization lists some of flux-system/, and annotates it."""
+    remote = flux("remote", "apps").replace("name: flux-system}", "name: other}")
+    return make_cluster() | {
+        "clusters/eu/remote.yaml": remote,
+        "clusters/eu/kustomization.yaml": (
+            f"resources: [apps.yaml, remote.yaml, {listed}]\ncommonAnnotations: {{team: a}}"
+        ),
+        "clusters/eu/flux-system/kustomization.yaml": "resources: [sync.yaml, parts.yaml]",
+        "clusters/eu/flux-system/parts.yaml": deployment("controller", resources),
+    }
+
+
+EACH_FILE = "flux-system/sync.yaml, flux-system/parts.yaml"
+
+
+@pytest.mark.parametrize("listed", ["flux-system", EACH_FILE, "flux-system/sync.yaml"])
+def test_controllers_of_flux_count_once(repository, listed):
+    repository.write(make_bootstrap(listed))
+    pods = {name: sorted(text.split()) for name, text in list_pods(repository).items()}
+    assert pods == {"eu": ["controller", "web"]}
+
+
+def test_pod_that_only_the_replaced_kustomization_lists_is_still_checked(repository):
+    extra = {
+        "clusters/eu/flux-system/kustomization.yaml": "resources: [sync.yaml, parts.yaml, a.yaml]",
+        "clusters/eu/flux-system/a.yaml": sized_pod("extra"),
+    }
+    repository.write(make_bootstrap(EACH_FILE) | extra)
+    pods = " ".join(list_pods(repository).values()).split()
+    assert sorted(pods) == ["controller", "extra", "web"]
+
+
+@pytest.mark.parametrize("order", [1, -1], ids=["on", "off"])
+@pytest.mark.parametrize("other", ["flux-system", "flux-system/sync.yaml"])
+def test_listing_the_files_of_flux_does_not_block_for_an_old_error(history, other, order):
+    for listed in (other, EACH_FILE)[::order]:
+        history.commit(make_bootstrap(listed, "{requests: {memory: 2Gi}, limits: {memory: 1Gi}}"))
+    assert (check(history)[0], check(history, "--since=HEAD~1")[0]) == (1, 0)

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from qoslint.core.schema import validate_json
-from qoslint.source.document import try_load_yaml
+from tests.pasting import CONFIG, paste
 from tests.scenarios.inputs.builders import (
     REMOTES,
     app,
@@ -16,7 +16,6 @@ from tests.scenarios.inputs.builders import (
     sized_pod,
 )
 
-CONFIG = ".qoslint.yaml"
 FLUX = {
     "clusters/prod/flux-system/sync.yaml": flux("flux-system", "clusters/prod"),
     "clusters/prod/apps.yaml": flux("apps", "apps/prod"),
@@ -264,26 +263,7 @@ def test_clusters_corrects_a_directory_of_manifests_as_a_whole(history):
 def follow(history, sentence):
     """Edit the configuration as one sentence of the help says."""
     path = history.root / CONFIG
-    text = path.read_text() if path.exists() else ""
-    config = try_load_yaml(text) or {}
-    config = json.loads(json.dumps(config))
-    for match in re.finditer(r"((?:`[^`]+`(?:,| and| )*)+)to (.*?)(?:, and |\.$)", sentence):
-        values = [try_load_yaml(item) for item in re.findall(r"`([^`]+)`", match[1])]
-        if match[2] == CONFIG:
-            assert config.keys().isdisjoint(values[0])
-            config |= values[0]
-        elif key := re.match(r"the list under `(\w+)`", match[2]):
-            config[key[1]] += values
-        else:
-            line = text.splitlines()[int(match[2].rpartition(":")[2]) - 1]
-            [entry] = (i for i in config["clusters"] if re.search(rf"name: {i['name']}\b", line))
-            for value in values:
-                if match[2].startswith("the `paths`"):
-                    entry["paths"].append(value)
-                else:
-                    assert entry.keys().isdisjoint(value)
-                    entry |= value
-    history.commit({CONFIG: json.dumps(config)})
+    history.commit({CONFIG: paste(path.read_text() if path.exists() else "", sentence)})
 
 
 UNDEPLOYED = {
@@ -397,3 +377,56 @@ def test_a_pod_that_two_entry_points_deploy_names_the_exclusion_of_each(history)
     follow(history, first)
 
     assert list_pods(history.repository)["in-cluster"] == "web"
+
+
+def test_an_entry_point_is_excluded_without_what_it_deploys(history):
+    setup = {
+        "setup/kustomization.yaml": "resources: [wiki.yaml, web.yaml]",
+        "setup/wiki.yaml": app("wiki", "wiki"),
+        "setup/web.yaml": sized_pod("web", "1Gi"),
+        "wiki/a.yaml": sized_pod("wiki"),
+    }
+    history.commit(ARGO | setup)
+    assert '`exclude: ["/setup/kustomization.yaml"]`' in explain(history, "web")[1]
+
+
+def test_no_exclusion_if_one_entry_point_deploys_both_definitions(history):
+    again = {"clusters/prod/v1.yaml": flux("v1", "v1"), "v1/a.yaml": sized_pod("web", "1Gi")}
+    history.commit(FLUX | again)
+    assert "exclude" not in run(history, "explain", "web")
+
+
+CLAIM = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}}"
+
+
+@pytest.mark.parametrize("command", [("clusters", "-v"), ("explain", "db", "-v")])
+def test_manifests_that_are_listed_singly_include_their_claim(history, command):
+    history.commit({"db.yaml": sized_pod("db"), "claim.yaml": CLAIM, "mkdocs.yml": "site: a"})
+    assert "paths: [claim.yaml, db.yaml]," in " ".join(run(history, *command).split())
+
+
+@pytest.mark.parametrize("directory", ["apps", "examples"], ids=["omitted", "left out"])
+def test_listing_one_application_leaves_its_siblings_out(history, directory):
+    files = {
+        CONFIG: REMOTES,
+        "root.yaml": app("root", "apps"),
+        "apps/kustomization.yaml": "resources: [web.yaml]",
+    }
+    for name, parent in {"web": "apps", "wiki": directory, "mail": directory}.items():
+        files[f"{parent}/{name}.yaml"] = app(name, name, "name: prod")
+        files[f"{name}/a.yaml"] = sized_pod(name)
+    history.commit(files)
+
+    follow(history, explain(history, "wiki")[1].partition(" If it is not deployed")[0])
+
+    pods = list_pods(history.repository)
+    assert (sorted(pods["prod"].split()), pods["standalone"]) == (["web", "wiki"], "mail")
+
+
+def test_a_new_entry_adopts_no_other_source_of_its_environment(history):
+    history.commit(FLUX | {f"{name}/prod/a.yaml": sized_pod(name) for name in ("wiki", "mail")})
+
+    follow(history, explain(history, "wiki")[1].partition(" If it is not deployed")[0])
+
+    pods = list_pods(history.repository)
+    assert (sorted(pods["prod"].split()), pods["standalone/prod"]) == (["web", "wiki"], "mail")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from qoslint.cluster.names import describe_place
@@ -41,11 +40,13 @@ def describe_placement_help(pods: Sequence[PodExplanation], verbose: bool) -> li
 
 
 def _iter_help(pods: Sequence[PodExplanation], verbose: bool) -> Iterator[str]:
-    definitions = Counter(_identify_pod(pod) for pod in pods)
+    definitions = group_by(pods, _identify_pod)
     for pod in pods:
         placement = pod["placement"]
         if not pod["standalone"]:
-            if definitions[_identify_pod(pod)] > 1:
+            # If one entry point deploys every definition, excluding it would end them all.
+            rivals = definitions[_identify_pod(pod)]
+            if any(other["placement"]["source"] != placement["source"] for other in rivals):
                 yield describe_entry_exclusion(placement)
         elif verbose or placement["tool"]:  # Without GitOps, being in no cluster is normal.
             yield describe_corrections(placement)

@@ -132,6 +132,18 @@ class ProjectSizes(ClusterSizes):
             names.update(shown or [reader.name])
         return sorted(names)
 
+    def has_several_clusters(self, target: RenderTarget) -> bool:
+        """Return whether several clusters get the same output of a target."""
+        return len(self._router.find_names(target.route)) > 1
+
+    def name_other_deployments(self, target: RenderTarget, cluster: str) -> list[str]:
+        """Name the other clusters that get the GitOps object which declares a target."""
+        names = set(self._router.find_names(target.route))
+        for other in self._targets:
+            if _has_same_declaration(other, target):
+                names |= self._router.find_names(other.route)
+        return sorted(map(describe_place, names - {cluster}))
+
     def _iter_other_readers(self, file: str, target: RenderTarget) -> Iterator[TargetStatus]:
         own = {target.id}
         for pair in self.copies.items():
@@ -148,6 +160,19 @@ class ProjectSizes(ClusterSizes):
 
 Readmit: TypeAlias = Callable[[Mapping[str, str]], ProjectSizes]
 """A function that loads the project again with new texts for some files."""
+
+
+def _has_same_declaration(other: TargetStatus, target: RenderTarget) -> bool:
+    """Return whether a target comes from another copy of the GitOps object of `target`.
+
+    The Applications of one ApplicationSet are siblings, which a patch or parameter can tell apart.
+    """
+    if other.declared_by in (None, target.declared_by):
+        return False
+    if other.definition:
+        return other.definition.declared_at == target.declared_at
+    # An unresolved target has no line, and its file may declare other objects too.
+    return other.name == target.name and target.declared_at.file in other.files
 
 
 def _get_deployer(evaluated: EvaluatedWorkload) -> str:

@@ -22,6 +22,7 @@ from qoslint.fixing.resizing.planning import (
 )
 from qoslint.fixing.resizing.selectors import NewPatch, SelectorTrial, build_outer_overlay
 from qoslint.fixing.resizing.verification import NO_EFFECT
+from qoslint.gitops.objects import DEPLOYING_KINDS
 from qoslint.renderers.kustomize.kustomization import (
     choose_kustomization_file,
 )
@@ -45,7 +46,7 @@ class Snippet(NamedTuple):
     place: str
     lines: tuple[str, ...]
     instructions: str = ""
-    """For a shared HelmRelease, which gets no lines, sentences that say how to patch it."""
+    """For a shared GitOps object, which gets no lines, sentences that say how to patch it."""
 
 
 class _PatchList(NamedTuple):
@@ -171,9 +172,7 @@ def _describe_shared_release(
 ) -> Snippet | None:
     """Return a snippet without lines if a post renderer in `file` would reach other releases."""
     target = patch.host
-    release = project.documents.get(target.declared_by) if target.declared_by else None
-    parent = (release and get_document_target(release)) or target
-    if others := project.name_other_users(file, parent, cluster):
+    if others := project.name_other_users(file, _find_parent(target, project), cluster):
         reason = f"it would also change {join_truncated(others)}"
     elif file in project.unseen.stage_bases:
         reason = "production may use that file too"
@@ -181,16 +180,56 @@ def _describe_shared_release(
         reason = project.unseen.shared_files[file]
     else:
         return None
-    overlay = choose_kustomization_file(parent.directory, files.read_text)
-    is_shared = bool(project.name_other_users(overlay, parent, cluster))
-    if is_shared or not _is_own_file(overlay, parent, files, project):
-        overlay = "an overlay that only this cluster uses"
-    settings = [f"{format_field_path(path[-2:])} to {text}" for path, text in patch.values.items()]
     instructions = (
-        f"Give it a post renderer that sets {join_with_and(settings)}. "
+        f"Give it a post renderer that sets {_describe_amounts(patch.values)}. "
         f"Do not add that to {file}, because {reason}."
     )
-    return Snippet(f"{target.name} in {overlay}", (), instructions)
+    return Snippet(_describe_private_place(target, files, project), (), instructions)
+
+
+def _describe_shared_deployer(
+    target: RenderTarget, addition: str, cluster: str, files: SourceFiles, project: ProjectSizes
+) -> Snippet | None:
+    """Return a snippet without lines if other clusters get the GitOps object of a target too.
+
+    `addition` is a phrase for what the object needs in this cluster.
+    """
+    if target.deployer not in DEPLOYING_KINDS:
+        return None
+    file = target.declared_at.file
+    if others := project.name_other_deployments(target, cluster):
+        reason = f"it would also change {join_truncated(others)}"
+    elif not (reason := project.unseen.explain_reader(file)):
+        return None
+    if target.deployer == "ApplicationSet":
+        addition = f"{addition}, for {target.name} alone"
+    instructions = f"Give it {addition}. Do not add that to {file}, because {reason}."
+    return Snippet(_describe_private_place(target, files, project), (), instructions)
+
+
+def _describe_private_place(target: RenderTarget, files: SourceFiles, project: ProjectSizes) -> str:
+    """Name the GitOps object of a target, and where to change it for one cluster alone."""
+    parent = _find_parent(target, project)
+    is_generated_by_set = target.deployer == "ApplicationSet"
+    name = f"ApplicationSet {target.deployer_name}" if is_generated_by_set else target.name
+    if parent is not target and isinstance(parent.spec, ChartSpec):
+        return f"{name} through a Helm value of {parent.name} that applies only to this cluster"
+    overlay = choose_kustomization_file(parent.directory, files.read_text)
+    if parent is target or not _is_own_file(overlay, parent, files, project):
+        overlay = "an overlay that only this cluster uses"
+    return f"{name} in {overlay}"
+
+
+def _find_parent(target: RenderTarget, project: ProjectSizes) -> RenderTarget:
+    """Return the target that renders the GitOps object of a target, or else that target itself."""
+    declaration = project.documents.get(target.declared_by) if target.declared_by else None
+    return (declaration and get_document_target(declaration)) or target
+
+
+def _describe_amounts(values: Mapping[FieldPath, str]) -> str:
+    return join_with_and(
+        f"{format_field_path(path[-2:])} to {text}" for path, text in values.items()
+    )
 
 
 def _describe_file(file: str, files: SourceFiles) -> str:
@@ -231,11 +270,13 @@ def _draft_snippet(
     amounts = {query.path: text for query, text in texts.items()}
     if target := get_document_target(document):
         if isinstance(target.spec, Overlay):
-            return _place_overlay_patch(draft_patch(document, amounts, files), files, project)
+            patch = draft_patch(document, amounts, files)
+            addition = f"a patch that sets {_describe_amounts(amounts)}"
+            return _place_overlay_patch(patch, addition, cluster, files, project)
         if all(locations[query].values_key for query in texts):
             values = {locations[query].values_key: text for query, text in texts.items()}
             values = _list_endangered_defaults(first, locations) | values
-            return _draft_values_snippet(values, location.file, target, files, project)
+            return _draft_values_snippet(values, location.file, target, cluster, files, project)
         if target.deployer == "HelmRelease":
             file, place = _find_release_place(target, files, project)
             patch = NewPatch(document, amounts, target, get_resource_id(first.data).name, place)
@@ -293,6 +334,7 @@ def _draft_values_snippet(
     values: Mapping[FieldPath, str],
     source: str,
     target: RenderTarget,
+    cluster: str,
     files: SourceFiles,
     project: ProjectSizes,
 ) -> Snippet | NewPatch:
@@ -306,13 +348,19 @@ def _draft_values_snippet(
         return Snippet(source, tuple(_format_values(values)))
     file = target.declared_at.file
     release = project.documents.get(target.declared_by) if target.declared_by else None
+    settings = join_with_and(f"{format_field_path(key)} to {text}" for key, text in values.items())
     # A patch cannot reach an item of a list in the chart's defaults.
     is_patchable = all(isinstance(step, str) for key in values for step in key)
     if target.deployer == "HelmRelease" and isinstance(release, Document) and is_patchable:
         overlay = get_document_target(release)
         if overlay and isinstance(overlay.spec, Overlay) and project.is_shared(file, overlay):
             fields = {("spec", "values", *key): text for key, text in values.items()}
-            return _place_overlay_patch(draft_patch(release, fields, files), files, project)
+            patch = draft_patch(release, fields, files)
+            addition = f"a patch of {target.name} that sets the Helm values {settings}"
+            return _place_overlay_patch(patch, addition, cluster, files, project)
+    addition = f"Helm values that set {settings}"
+    if shared := _describe_shared_deployer(target, addition, cluster, files, project):
+        return shared
     file = _describe_file(file, files)
     place = f"the Helm values of {target.name} alone, which {file} declares"
     if target.deployer == "ApplicationSet":
@@ -325,11 +373,18 @@ def _draft_values_snippet(
     return Snippet(place, tuple(_format_values(values)))
 
 
-def _place_overlay_patch(patch: NewPatch, files: SourceFiles, project: ProjectSizes) -> NewPatch:
-    """Move a patch out of a kustomization that is not the user's, or that others share."""
+def _place_overlay_patch(
+    patch: NewPatch, addition: str, cluster: str, files: SourceFiles, project: ProjectSizes
+) -> Snippet | NewPatch:
+    """Move a patch out of a kustomization that is not the user's, or that others share.
+
+    If other clusters share the deployer too, the phrase `addition` is printed in its place.
+    """
     file, target = patch.place, patch.host
     if _is_own_file(file, target, files, project):
         return patch
+    if shared := _describe_shared_deployer(target, addition, cluster, files, project):
+        return shared
     if target.deployer in ("Application", "ApplicationSet"):
         return _move_to_argo_source(patch, files, project)
     if target.deployer:
@@ -376,7 +431,8 @@ def _is_own_file(
     """Return whether the user can edit a file without changing another environment."""
     text = files.read_text(file)
     is_editable = bool(text) and not is_mounted(file) and not is_generated(text)
-    return is_editable and not project.is_shared(file, target)
+    is_shared = project.is_shared(file, target) or project.has_several_clusters(target)
+    return is_editable and not is_shared
 
 
 def _format_values(values: Mapping[FieldPath, str]) -> Iterator[str]:

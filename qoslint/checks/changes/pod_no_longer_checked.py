@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.summary import explain_status
@@ -11,7 +11,7 @@ from qoslint.cluster.manifests.workloads import PARTIAL_APPLY, Workload
 from qoslint.cluster.names import get_shown_name
 from qoslint.core.results.findings import OBJECT, BuiltinProblem, FieldPart, Problem, Severity
 from qoslint.core.results.gaps import GapCause
-from qoslint.core.text import join_truncated
+from qoslint.core.text import join_truncated, join_with_and
 from qoslint.diff.coverage import CoverageLoss
 
 
@@ -22,6 +22,15 @@ def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
             loss.before.field_ref(("kind",)),
             f"{OBJECT} is no longer checked, because its file can no longer be read.",
             help="Keep the file out of git-crypt and Git LFS, or check a clone that can read it.",
+            gap=(GapCause.LOST, loss.label),
+        )
+    elif loss.conflict:
+        yield BuiltinProblem(
+            (loss.after or loss.before).field_ref(("kind",)),
+            f"{loss.conflict.label} is no longer checked, because it now has differing "
+            f"definitions in {_name_definers(loss.conflict.definitions)}.",
+            help="Keep one definition, or make them equal. If they are meant for different "
+            "namespaces or clusters, deploy each one there.",
             gap=(GapCause.LOST, loss.label),
         )
     elif loss.after is None:
@@ -53,6 +62,16 @@ def check_coverage_loss(loss: CoverageLoss) -> Iterator[Problem]:
         )
     elif loss.evaluated:
         yield _report_unknown_pod(loss.evaluated)
+
+
+def _name_definers(definitions: Sequence[KubeObject]) -> str:
+    """Name the deployer of each definition, or the files if one deployer has them all."""
+    deployers = set()
+    for obj in definitions:
+        rendered = obj.document.source.rendered
+        deployers.add(rendered.target if rendered else obj.file)
+    names = deployers if len(deployers) > 1 else {obj.origin_file for obj in definitions}
+    return join_with_and(sorted(names))
 
 
 def _has_lost_required_fields(before: KubeObject, after: Workload) -> bool:

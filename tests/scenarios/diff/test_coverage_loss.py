@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 
@@ -80,3 +81,62 @@ def test_failed_build_is_not_also_a_loss_of_its_files(history, list_losses):
     history.commit({**WEB, "web/kustomization.yaml": resources})
     history.commit({"web/kustomization.yaml": resources + "patches: [{path: gone.yaml}]"})
     assert list_losses() == []
+
+
+def context_object(kind, size):
+    specs = {
+        "ResourceQuota": f"hard: {{pods: '{size}'}}",
+        "LimitRange": f"limits: [{{type: Container, max: {{memory: {size}Gi}}}}]",
+    }
+    return f"apiVersion: v1\nkind: {kind}\nmetadata: {{name: share}}\nspec: {{{specs[kind]}}}\n"
+
+
+def deploy_to_prod(name):
+    return {f"{name}.yaml": application("prod", name).replace("name: prod,", f"name: {name},", 1)}
+
+
+def assert_names_both(messages, kind):
+    assert len(messages) == 1
+    assert re.search(
+        f"^{kind} shop/share .* differing definitions in Application .*east and Application .*west",
+        messages[0],
+    )
+
+
+@pytest.mark.parametrize("kind", ["ResourceQuota", "LimitRange"])
+@pytest.mark.parametrize(
+    "elsewhere",
+    [{}, {"dev.yaml": application("dev", "west")}],
+    ids=["one cluster", "another cluster keeps it"],
+)
+def test_second_deployer_of_an_object_is_named(history, list_losses, kind, elsewhere):
+    west = {"west/a.yaml": WEB["web/a.yaml"], "west/share.yaml": context_object(kind, 8)}
+    history.commit(west | deploy_to_prod("west") | elsewhere)
+    east = {"east/share.yaml": context_object(kind, 9), **deploy_to_prod("east")}
+    history.commit(east | {"west/b.yaml": WEB["web/b.yaml"]})
+    assert_names_both(list_losses(), kind)
+    assert "delete" not in history.run("check", "--since=HEAD~1").output
+
+    history.commit({"east/share.yaml": context_object(kind, 8)})
+    assert "QOS008" not in history.run("check", "--since=HEAD~2").output
+
+
+@pytest.mark.parametrize("kind", ["ResourceQuota", "LimitRange"])
+def test_overlays_that_now_share_a_namespace_are_named(history, list_losses, kind):
+    overlay = "resources: [../base]\nnamespace: {}\nlabels: [{{pairs: {{side: {}}}}}]\n"
+    files = {
+        "base/kustomization.yaml": "resources: [share.yaml]\n",
+        "base/share.yaml": context_object(kind, 8),
+        "west/kustomization.yaml": overlay.format("shop", "west"),
+        "east/kustomization.yaml": overlay.format("bank", "east"),
+    }
+    history.commit(files | deploy_to_prod("west") | deploy_to_prod("east"))
+    history.commit({"east/kustomization.yaml": overlay.format("shop", "east")})
+    assert_names_both(list_losses(), kind)
+
+
+def test_files_are_named_if_one_deployer_has_both_definitions(history, list_losses):
+    history.commit({"west/a.yaml": context_object("ResourceQuota", 8)} | deploy_to_prod("west"))
+    history.commit({"west/b.yaml": context_object("ResourceQuota", 9)})
+    (message,) = list_losses()
+    assert message.endswith("differing definitions in west/a.yaml and west/b.yaml.")

@@ -23,6 +23,8 @@ from typing import NamedTuple
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.wording import describe_container
 from qoslint.cluster.expectations import ExpectQos
+from qoslint.cluster.manifests.objects import RESOURCE_LISTS
+from qoslint.core.fields import get_field, iter_mappings
 from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import FieldPart, FieldRef, Location, LossKind
 from qoslint.core.span import FieldPath, get_at_path, get_line_span
@@ -209,7 +211,32 @@ def locate_former_settings(
 
 def _may_be_lost(item: ChangedSetting) -> bool:
     """A higher amount is no loss, unless another container or the pod may have got the old one."""
+    if _is_moved_to_container(item):
+        return False
     return not _is_raised(item.edit) or bool(_list_new_holders(item)) or is_moved_to_pod(item)
+
+
+def _is_moved_to_container(item: ChangedSetting) -> bool:
+    """Return whether a container takes over an amount of the pod's own `resources`.
+
+    Among several containers, one that already had the amount has it by coincidence. An init
+    container takes nothing over, because the amount then no longer covers the application.
+    """
+    edit = item.edit
+    if edit.container or edit.setting[0] not in RESOURCE_LISTS:
+        return False
+    old, new = (_list_container_amounts(side, edit.setting) for side in (item.before, item.after))
+    if len(new) == 1 and _exceeds(new[0], edit.before):
+        return True
+    had, has = (sum(is_same_setting(text, edit.before) for text in side) for side in (old, new))
+    return has > had or has == len(new) == 1
+
+
+def _list_container_amounts(evaluated: EvaluatedWorkload, setting: FieldPath) -> list[str]:
+    """Return one request or limit of each item of `containers`, or "" where it is not written."""
+    containers = iter_mappings(get_field(evaluated.workload.pod_spec, "containers"))
+    amounts = (get_at_path(container, ("resources", *setting)) for container in containers)
+    return [format_field_value(amount) or "" for amount in amounts]
 
 
 def _list_new_holders(item: ChangedSetting) -> list[tuple[FieldRef, str]]:

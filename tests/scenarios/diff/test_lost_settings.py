@@ -213,3 +213,70 @@ def test_following_the_advice_restores_the_amount(history, check):
 
     assert check(KUSTOMIZE, moved | corrected) == []
     assert history.changes("HEAD~1")["workloads"] == []
+
+
+BLOCK = "resources:\n  requests:\n    cpu: 300m\n    memory: 1Gi\n  limits:\n    memory: 1Gi\n"
+WITHOUT_LIMIT = BLOCK.partition("  limits")[0]
+
+
+def pod_with_blocks(web="", pod="", rest=""):
+    """Return a Pod with further lines for its first container, and then for its spec."""
+    header = "apiVersion: v1\nkind: Pod\nmetadata: {name: web}\nspec:\n  containers:\n"
+    container = "    - name: web\n      image: web:1\n" + textwrap.indent(web, " " * 6)
+    return {"web.yaml": header + container + textwrap.indent(rest + pod, "  ")}
+
+
+def list_lost_settings(history, before, after):
+    history.commit(before).commit(after)
+    findings = json.loads(history.run("check", "--since=HEAD~1", "--format=json").stdout)[
+        "findings"
+    ]
+    return [json.dumps(item) for item in findings if item["rule"] == "QOS011"]
+
+
+@pytest.mark.parametrize("version", ["1.32", "1.34"])
+@pytest.mark.parametrize("rest", ["", "  - {name: proxy, image: proxy}\n"])
+def test_moving_the_resources_of_the_pod_into_a_container_is_no_loss(history, version, rest):
+    config = {".qoslint.yaml": f"kubernetes: '{version}'\n"}
+    before, after = pod_with_blocks(pod=BLOCK, rest=rest), pod_with_blocks(web=BLOCK, rest=rest)
+    assert list_lost_settings(history, config | before, after) == []
+
+
+def test_moving_the_resources_in_a_template_is_no_loss(history):
+    line = "resources: {{ toJson .Values.resources }}\n"
+    before, after = (
+        {"web/templates/web.yaml": pod_with_blocks(**{place: line})["web.yaml"]}
+        for place in ("pod", "web")
+    )
+    assert list_lost_settings(history, CHART | before, after) == []
+
+
+def test_raising_an_amount_while_moving_it_is_no_loss(history):
+    before = pod_with_blocks(pod=BLOCK.replace("1Gi", "512Mi", 1))
+    after = pod_with_blocks(web=WITHOUT_LIMIT + "  limits:\n    memory: 2Gi\n")
+    assert list_lost_settings(history, before, after) == []
+
+
+def test_an_amount_that_the_move_misplaces_is_lost(check):
+    after = pod_with_blocks(web=WITHOUT_LIMIT + "limits:\n  memory: 1Gi\n")
+    [(rule, place, _)] = check(pod_with_blocks(pod=BLOCK), after)
+    assert (rule, place) == ("QOS710", "web.yaml: limits:")
+
+
+def test_a_move_into_an_init_container_is_a_loss(history):
+    setup = "initContainers:\n  - name: setup\n    image: setup\n"
+    after = pod_with_blocks(rest=setup + textwrap.indent(BLOCK, " " * 4))
+    assert list_lost_settings(history, pod_with_blocks(pod=BLOCK, rest=setup), after)
+
+
+def test_a_loss_beside_the_move_is_reported(history):
+    proxy = "  - {name: proxy, image: proxy, resources: {limits: {memory: 64Mi}}}\n"
+    overlay = OVERLAY.replace("containers/0", "containers/1").replace("2Gi", "128Mi")
+    before = {
+        "base/web.yaml": pod_with_blocks(pod=BLOCK, rest=proxy)["web.yaml"],
+        "prod/kustomization.yaml": overlay,
+    }
+    log = proxy.replace("proxy", "log")
+    after = {"base/web.yaml": pod_with_blocks(web=BLOCK, rest=log + proxy)["web.yaml"]}
+    [finding] = list_lost_settings(history, KUSTOMIZE | before, after)
+    assert "now applies to container 'log'" in finding

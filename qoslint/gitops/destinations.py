@@ -10,6 +10,7 @@ from qoslint.gitops.applying import find_default_method
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import ApplyMethod
+from qoslint.source.files.urls import strip_credentials, strip_server_login
 
 IN_CLUSTER = "in-cluster"
 """Argo CD's name for its own cluster."""
@@ -18,9 +19,17 @@ _GENERIC_NAMES = ("admin", "cluster", "kubeconfig", "remote", "spoke", "target",
 _LOCAL_HOSTS = ("kubernetes.default.svc", "kubernetes.default.svc.cluster.local")
 
 
+def strip_destination_login(destination: str) -> str:
+    """Remove the login from a server URL. A cluster name such as `admin@prod` stays whole."""
+    if "://" in destination:
+        return strip_server_login(destination)
+    return strip_credentials(destination)
+
+
 def normalize_destination(destination: str) -> str:
-    """Return a cluster name unchanged, and a server URL without scheme and default port."""
-    address = destination.removeprefix("https://").rstrip("/").removesuffix(":443")
+    """Return a cluster name unchanged, and a server URL without scheme, login and default port."""
+    address = strip_destination_login(destination).removeprefix("https://")
+    address = address.rstrip("/").removesuffix(":443")
     return IN_CLUSTER if address in _LOCAL_HOSTS else address
 
 
@@ -37,7 +46,7 @@ def add_destination(
     parent = owner.document.source.route
     destination = normalize_destination(
         get_str(spec, "destination", "name")
-        or get_str(spec, "destination", "server")
+        or strip_server_login(get_str(spec, "destination", "server"))
         or _name_remote_cluster(get_field(spec, "kubeConfig"), owner.namespace)
     )
     if isinstance(resolution, RenderTarget) and resolution.apply_method is ApplyMethod.UNKNOWN:

@@ -35,6 +35,7 @@ from qoslint.renderers.helm.renderers import HelmRequest, HelmResponse
 from qoslint.renderers.helm.rendering import get_runner
 from qoslint.renderers.records import HelmRenderer
 from qoslint.renderers.secrets import iter_scalars
+from qoslint.source.files.urls import iter_logins
 
 _Item = TypeVar("_Item")
 _Result = TypeVar("_Result")
@@ -244,16 +245,23 @@ class GoTemplateEngine:
         if isinstance(output, list):
             for number, job in enumerate(jobs):
                 self._record(job, output[number * count : (number + 1) * count])
-                if program.dialect.is_cacheable:
-                    self._cache.put(self._build_key(job), encode_record(self._outputs[job]))
+                self._store(job)
             return ()
         if len(jobs) > 1:
             return jobs
         self._outputs[jobs[0]] = output
         self.is_reliable &= response.cacheable
-        if response.cacheable and program.dialect.is_cacheable:
-            self._cache.put(self._build_key(jobs[0]), encode_record(output))
+        if response.cacheable:
+            self._store(jobs[0])
         return ()
+
+    def _store(self, job: _Job) -> None:
+        """Cache the result of a job, unless it may repeat the login of a URL."""
+        if not job.program.dialect.is_cacheable:
+            return
+        record = encode_record(self._outputs[job])
+        if not any(iter_logins(record)):
+            self._cache.put(self._build_key(job), record)
 
     def _record(self, job: _Job, output: _Outcome) -> None:
         self._outputs[job] = output

@@ -42,6 +42,7 @@ _PRIVATE_PARAMETER = re.compile(
     """,
     re.VERBOSE,
 )
+_SCHEME = re.compile(r"\A\w+://")
 _SSH_USER = re.compile(r"ssh://[\w.-]+@")
 _WORD = re.compile(r"\S+")
 _MARKS = re.compile("[@?&]")
@@ -88,6 +89,24 @@ def strip_credentials(url: str) -> str:
         parts.append(url[offset:start])
         offset = end + len("@")
     return "".join(parts) + url[offset:]
+
+
+def find_server_login(server: str) -> str:
+    """Return all from the scheme to the last `@`, for which an API server has no other use."""
+    return _SCHEME.sub("", server[: server.rfind("@") + 1])
+
+
+def strip_server_login(server: str) -> str:
+    """Remove the login from the URL of an API server."""
+    return server.replace(find_server_login(server), "", 1)
+
+
+def iter_logins(text: str) -> Iterator[str]:
+    """Yield the login of each URL in a text, with its `@`."""
+    if "@" in text:
+        for start, end in iter_private_ranges(text):
+            if text.startswith("@", end):
+                yield text[start : end + 1]
 
 
 def redact_url(url: str) -> str:

@@ -15,6 +15,7 @@ from qoslint.k8s.admission.runtime_classes import RUNTIME_CLASS_KIND
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.priority import PRIORITY_CLASS_KIND, SYSTEM_PREFIX
 from qoslint.k8s.api.validation.resources import is_overcommit_allowed
+from qoslint.source.masking.messages import hide_assigned_value
 
 _CLASS_REFERENCES = {
     PRIORITY_CLASS_KIND: ("priorityClassName", "priority", RejectionReason.NO_PRIORITY_CLASS),
@@ -86,6 +87,7 @@ def report_missing_class(
     means the rule's own.
     """
     field, effect, reason = _CLASS_REFERENCES[kind]
+    shown = hide_assigned_value(name)
     unknowns = evaluated.effective.primary_outcome.unknowns if evaluated.effective else ()
     if rejection := next((item for item in evaluated.rejections if item.reason is reason), None):
         severity = rejected_severity
@@ -95,7 +97,7 @@ def report_missing_class(
         )
         message = (
             f"The API server rejects {evaluated.pods_phrase}: "
-            f"{kind} {name!r} does not exist{rejection.condition}."
+            f"{kind} {shown!r} does not exist{rejection.condition}."
         )
     elif any(obj.kind == kind for obj, _ in evaluated.alternatives):
         return  # QOS216 names the definition.
@@ -109,7 +111,7 @@ def report_missing_class(
     else:
         severity = unknown_severity
         heading = f"The {kind} of these workloads was not found, so their {effect} is unknown."
-        message = f"{kind} {name!r} was not found for {OBJECT}, so its {effect} is unknown."
+        message = f"{kind} {shown!r} was not found for {OBJECT}, so its {effect} is unknown."
     match = suggest_class_name(name, known)
     suggestion = f"Did you mean {match!r}?" if match else ""
     if kind == PRIORITY_CLASS_KIND and name.startswith(SYSTEM_PREFIX) and not match:
@@ -121,7 +123,7 @@ def report_missing_class(
         severity=severity,
         help=MISSING_CLASS_HELP if rejection and not suggestion else suggestion,
         heading=heading,
-        entry_text=f"{name!r} for {OBJECT}",
+        entry_text=f"{shown!r} for {OBJECT}",
         doubts=rejection.doubts if rejection else (),
         may_be_defined_elsewhere=severity is Severity.WARNING and not (rejection or suggestion),
     )

@@ -21,7 +21,7 @@ from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.scopes import NamespaceScope
 from qoslint.core.results.findings import FieldPart
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
-from qoslint.diff.fields import diff_json, diff_templates, format_field_value
+from qoslint.diff.fields import diff_masked, diff_templates, format_field_value
 from qoslint.diff.nodes import diff_node_fields
 from qoslint.diff.properties import PodProperties, diff_properties, get_pod_properties
 from qoslint.diff.records import (
@@ -185,7 +185,7 @@ def _build_object_cause(
 
 
 def _diff_objects(before: KubeObject, after: KubeObject) -> Iterator[FieldChange]:
-    for edit in diff_json(_strip_metadata(before), _strip_metadata(after)):
+    for edit in diff_masked(_strip_metadata(before), _strip_metadata(after)):
         if edit.after is None:  # A removed field exists only at the base revision.
             ref = RevisionRef(RevisionSide.BASE, before.field_ref(edit.path))
         else:

@@ -10,7 +10,7 @@ from qoslint.cluster.nodes.kubelet import Kubelet, find_configured_threshold
 from qoslint.core.results.findings import FieldRef
 from qoslint.core.schema import thaw_json
 from qoslint.core.span import format_field_path
-from qoslint.diff.fields import diff_json
+from qoslint.diff.fields import diff_masked
 from qoslint.diff.matching import ClusterPair
 from qoslint.diff.records import (
     FieldChange,
@@ -105,9 +105,10 @@ def _iter_node_edits(old: Kubelet, new: Kubelet) -> Iterator[FieldChange]:
     before, after = old.node.kubelet, new.node.kubelet
     for name in dict.fromkeys((*before, *after)):
         old_setting, new_setting = before.get(name), after.get(name)
-        for edit in diff_json(
+        for edit in diff_masked(
             thaw_json(old_setting.value) if old_setting else None,
             thaw_json(new_setting.value) if new_setting else None,
+            (name,),
         ):
             removed = edit.after is None and old_setting is not None
             side, setting = (

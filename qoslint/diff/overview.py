@@ -32,7 +32,8 @@ from qoslint.diff.records import (
     WorkloadChange,
 )
 from qoslint.diff.upgrades import count_replicas, describe_total
-from qoslint.source.masking.excerpts import mask_field_value
+from qoslint.source.masking.fields import mask_field
+from qoslint.source.masking.messages import hide_assigned_value
 
 _Values: TypeAlias = dict[PropertyKey, PropertyValue]
 
@@ -145,9 +146,10 @@ def _collect_written_values(evaluated: EvaluatedWorkload | None) -> _Values:
     if evaluated is None:
         return {}
     spec = evaluated.workload.pod_spec
+    priority_class = hide_assigned_value(get_str(spec, "priorityClassName"))
     values: _Values = {
         _REPLICAS: evaluated.workload.replicas,
-        PropertyKey("priorityClassName"): get_str(spec, "priorityClassName") or None,
+        PropertyKey("priorityClassName"): priority_class or None,
     }
     values |= _iter_written_amounts(spec, "")
     for _, container in iter_authored_containers(spec):
@@ -163,7 +165,7 @@ def _iter_written_amounts(owner: Fields, container: str) -> Iterator[tuple[Prope
     for section in RESOURCE_LISTS:
         for resource, amount in as_mapping(get_field(owner, "resources", section)).items():
             if isinstance(amount, str | int | float):
-                shown = mask_field_value(resource, str(amount))
+                shown = str(mask_field(amount, (section, resource)))
                 yield PropertyKey(f"{prefix}{section}.{resource}", container), shown
 
 

@@ -41,6 +41,7 @@ from qoslint.k8s.kubelet.config import (
     decode_kubelet_configuration,
 )
 from qoslint.source.files.paths import is_under_any
+from qoslint.source.masking.messages import hide_quoted_assignments
 
 # Startup steps that can be validated even if flags or tools supply the other fields.
 _SELF_CONTAINED_STEPS = ("evictionHard", "evictionThresholds", *RESERVATION_FIELDS)
@@ -208,8 +209,8 @@ def _validate_source(
         configuration=configuration,
         resources=resources,
         rejections=tuple(
-            KubeletRejection(_locate_failure(source, step, message), message)
-            for message, step in steps_by_message.items()
+            KubeletRejection(_locate_failure(source, step, text), hide_quoted_assignments(text))
+            for text, step in steps_by_message.items()
         ),
     )
 

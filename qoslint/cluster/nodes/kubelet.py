@@ -37,6 +37,7 @@ from qoslint.k8s.kubelet.thresholds import (
     Threshold,
     parse_threshold_config,
 )
+from qoslint.source.masking.messages import hide_quoted_assignments
 
 TYPE_META = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration"}
 _PODS = "pods"
@@ -193,10 +194,10 @@ def _build_startup_error(
     node: NodeProfile, fields: tuple[str, ...], messages: tuple[str, ...]
 ) -> ProfileError:
     subpath = next(((name,) for name in fields if name in node.kubelet), ())
-    suffix = format_remainder(len(messages))
+    reason = hide_quoted_assignments(messages[0]) + format_remainder(len(messages))
     return ProfileError(
         ("kubelet", *subpath),
-        f"is rejected by the Kubernetes {node.version} kubelet: {messages[0]}{suffix}",
+        f"is rejected by the Kubernetes {node.version} kubelet: {reason}",
     )
 
 

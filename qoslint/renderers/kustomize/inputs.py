@@ -41,6 +41,7 @@ from qoslint.source.files.remote import MOUNT_ROOT
 from qoslint.source.files.urls import redact_url
 from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES, MANIFEST_SUFFIXES
 from qoslint.source.locations import locate_field
+from qoslint.source.masking.messages import hide_assignment_in_path
 
 TextReader: TypeAlias = Callable[[str], str | None]
 """A function from a root-relative path to its text, or to None if it is missing."""
@@ -293,7 +294,8 @@ class _InputCollector:
     def _omit_missing_manifest(
         self, directory: str, reference: PathReference, locate: _Locator
     ) -> None:
-        message = f"resource {reference.value} does not exist or cannot be read"
+        name = hide_assignment_in_path(reference.value)
+        message = f"resource {name} does not exist or cannot be read"
         file, line = locate(reference.field)
         path = join_path(directory, reference.value)
         self.omissions.append(Omission(message, file, line, reference.field, missing_file=path))

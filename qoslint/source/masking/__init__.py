@@ -2,5 +2,6 @@
 
 `secret_lines` and `values` decide which text of an input is private. `messages` hides that text in
 the message of a failure, and `excerpts` in the source lines and diffs that a report quotes.
-`labels` hides a setting that has slipped among labels. `source/files/urls.py` decides about URLs.
+`comments` removes the comments from an excerpt. `fields` and `labels` hide a setting that has
+slipped into a field that reports show. `source/files/urls.py` decides about URLs.
 """

@@ -47,14 +47,6 @@ def _is_meant_as_label(key: str, value: str) -> bool:
     return has_prefix or is_valid or is_prose(value) or bool(_JOINED_NAME.fullmatch(value))
 
 
-def mask_labels(labels: object) -> object:
-    """Apply `mask_label` to each string of a mapping. Anything else is returned unchanged."""
-    if not isinstance(labels, dict):
-        return labels
-    texts = {key: value for key, value in labels.items() if isinstance(value, str)}
-    return labels | {key: mask_label(str(key), value) for key, value in texts.items()}
-
-
 def is_label_field(field: str) -> bool:
     """Return whether a field, such as `metadata.labels.app`, is a label or a mapping of them."""
     return any(name in _LABEL_MAPS for name in re.split(r"[.\[]", field))

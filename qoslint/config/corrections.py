@@ -33,21 +33,21 @@ class Correction(NamedTuple):
     """The file and line of the entry of `clusters` that gets the key; "" for the top level."""
 
 
-def format_corrections(corrections: Iterable[Correction]) -> str:
+def format_corrections(corrections: Iterable[Correction], file: str = _FILE) -> str:
     """Return a clause that starts with "add", and says where each of the values goes."""
     edits = []
-    for place, group in group_by(corrections, _describe_place).items():
+    for place, group in group_by(corrections, lambda item: _describe_place(item, file)).items():
         texts = [f"`{text}`" for correction in group for text in _iter_texts(correction)]
         edits.append(f"{join_with_and(texts)} to {place}")
     return f"add {', and '.join(edits)}"
 
 
-def _describe_place(correction: Correction) -> str:
+def _describe_place(correction: Correction, file: str) -> str:
     key, entry = correction.key, correction.entry
     if entry:
         place = f"the entry at {entry}"
         return f"the `{key}` of {place}" if correction.extends else place
-    return f"the list under `{key}` in {_FILE}" if correction.extends else _FILE
+    return f"the list under `{key}` in {file}" if correction.extends else file
 
 
 def _iter_texts(correction: Correction) -> Iterator[str]:

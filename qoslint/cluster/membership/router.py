@@ -140,10 +140,11 @@ class ClusterRouter:
     def _is_left_out(self, route: Route) -> bool:
         """Return whether a route starts at an unused entry point, and no cluster lists it.
 
-        Its destination then says only where it would go if someone applied it.
+        Its destination then says only where it would go if someone applied it. But if every entry
+        has `paths`, its objects would be checked nowhere else.
         """
         unused = self._graph.unused.get(Route(route.file, route.variant))
-        if unused is None or unused.cause is UnusedCause.NO_CLUSTER:
+        if unused is None or unused.cause is UnusedCause.NO_CLUSTER or self._default_spec is None:
             return False
         return not (route.listed.path or self._match_start(route))
 

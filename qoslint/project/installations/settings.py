@@ -19,6 +19,7 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.membership.router import ClusterRouter
 from qoslint.cluster.names import STANDALONE, describe_place, is_users_name
+from qoslint.config.corrections import Correction, format_corrections
 from qoslint.config.loader import Config
 from qoslint.core.fields import Fields, as_mapping
 from qoslint.core.grouping import group_by
@@ -227,15 +228,15 @@ class Installations:
         kept = [spec for spec in config.clusters if spec.declared and spec.name != cluster]
         if not config.clusters[-1].declared and all(spec.paths for spec in kept):
             entries.append({"name": STANDALONE})
-        listed = format_flow_value(entries)
         if any(spec.declared and spec.name == cluster for spec in config.clusters):
             return (
-                f"In {file}, replace the cluster {cluster} with the entries `{listed}`, "
-                "and copy its other settings and shared paths to them."
+                f"In {file}, replace the cluster {cluster} with the entries "
+                f"`{format_flow_value(entries)}`, and copy its other settings and shared paths "
+                "to them."
             )
-        if config.file and "clusters" in config.file.data:
-            return f"In {file}, add the entries `{listed}` to `clusters`."
-        return f"Add `clusters: {listed}` to {file}."
+        has_clusters = config.file is not None and "clusters" in config.file.data
+        edit = format_corrections([Correction("clusters", entries, extends=has_clusters)], file)
+        return f"{edit[0].upper()}{edit[1:]}."
 
     @cached_property
     def _standalone_charts(self) -> list[RenderTarget]:

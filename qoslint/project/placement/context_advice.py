@@ -20,20 +20,22 @@ from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.membership.standalone import lacks_namespace
 from qoslint.config.corrections import Correction, format_corrections
 from qoslint.core.grouping import group_by
-from qoslint.core.results.findings import BuiltinProblem, ObjectId, UndecidedContext
+from qoslint.core.results.findings import ObjectId
 from qoslint.engine.runner import BoundProblem
 from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.project.placement.corrections import Corrections
 from qoslint.project.state import ProjectState
 from qoslint.reports.placement.text import format_listing
+from qoslint.source.document import Route
 from qoslint.source.files.remote import is_mounted
+from qoslint.source.files.worktree import STDIN
 
 
 def add_context_advice(problems: Sequence[BoundProblem], state: ProjectState) -> list[BoundProblem]:
     """Continue the help of each problem that has an undecided object with the setting to add."""
     users: dict[tuple[ObjectId, str], list[ObjectId]] = defaultdict(list)
     for bound in problems:
-        if undecided := _get_undecided(bound):
+        if undecided := bound.undecided:
             users[undecided.object, bound.affected.cluster] += undecided.workloads
 
     # One finding stands for all workloads that the object would change, and so does its setting.
@@ -41,15 +43,11 @@ def add_context_advice(problems: Sequence[BoundProblem], state: ProjectState) ->
     advice = {key: advisor.advise(*key, workloads) for key, workloads in users.items()}
     completed = []
     for bound in problems:
-        if undecided := _get_undecided(bound):
+        if undecided := bound.undecided:
             text = f"{bound.problem.help} {advice[undecided.object, bound.affected.cluster]}"
             bound = bound._replace(problem=replace(bound.problem, help=text.lstrip()))
         completed.append(bound)
     return completed
-
-
-def _get_undecided(bound: BoundProblem) -> UndecidedContext | None:
-    return bound.problem.undecided if isinstance(bound.problem, BuiltinProblem) else None
 
 
 class _Advisor:
@@ -78,7 +76,7 @@ class _Advisor:
     def _advise_context(self, obj: KubeObject, together: Iterable[KubeObject]) -> str:
         """Return "" if `context` would end the checking of something."""
         files = sorted(set(map(_find_context_file, (obj, *together))))
-        if not all(files) or not self._checked_files.isdisjoint(files):
+        if not all(files) or STDIN in files or not self._checked_files.isdisjoint(files):
             return ""
         paths = list(map(self._variants.to_project_path, files))
         correction = Correction("context", paths, self._corrections.entries.has_key("context"))
@@ -103,7 +101,7 @@ class _Advisor:
                 obj.route, cluster.variant or self._variants.find(obj.route)
             )
         groups = group_by(moved, lambda item: (item.target.path, item.variant)).values()
-        routes = [sorted({item.route for item in group}) for group in groups]
+        routes = [self._list_target_routes(group) for group in groups]
 
         is_listable = cluster.variant is not None or name in corrections.listable_clusters
         is_movable = all(map(self._router.is_standalone, chain(*routes)))
@@ -116,6 +114,11 @@ class _Advisor:
             f"If the {obj.kind} and the pods are in one cluster, list what deploys each of them "
             "under the `paths` of one entry of `clusters` in .qoslint.yaml."
         )
+
+    def _list_target_routes(self, objects: Sequence[KubeObject]) -> list[Route]:
+        """Return the routes of one target. The manifests of a directory are applied together."""
+        routes = sorted({obj.route for obj in objects})
+        return routes if objects[0].is_rendered else self._corrections.add_neighbors(routes)
 
     @cached_property
     def _objects(self) -> dict[ObjectId, KubeObject]:

@@ -19,13 +19,14 @@ from functools import cached_property
 from qoslint.cluster.names import STANDALONE
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.project.placement.entries import ConfigEntries
-from qoslint.project.placement.readers import Readers, get_source
+from qoslint.project.placement.readers import Readers, get_source, is_build_file
 from qoslint.project.state import ProjectState
 from qoslint.reports.placement.records import CorrectionsJson, ListingJson
 from qoslint.source.document import Route
 from qoslint.source.files.exclusion import format_exclude_pattern
 from qoslint.source.files.paths import find_enclosing, is_under_any
 from qoslint.source.files.remote import is_mounted
+from qoslint.source.files.worktree import STDIN
 
 _EXAMPLE_CLUSTER = "my-cluster"
 
@@ -88,7 +89,7 @@ class Corrections:
             sources = self._add_supporting(set(map(get_source, routes)))
             moved |= sources
             files = {item.file for item in sources}
-            is_whole = len(files) > 1 or self.readers.is_build_file(routes[0].file)
+            is_whole = len(files) > 1 or is_build_file(routes[0].file)
             listed.update(self._widen(file, sources) if is_whole else file for file in files)
         paths = sorted(map(self._variants.to_project_path, listed))
         return self._build_listing(cluster, paths, moved)
@@ -119,7 +120,7 @@ class Corrections:
 
     def _is_configurable(self, route: Route) -> bool:
         has_project = self._state.config.directory is not None
-        return has_project and self._variants.is_inside_project(route.file)
+        return has_project and route.file != STDIN and self._variants.is_inside_project(route.file)
 
     def _can_list(self, route: Route, cluster: str) -> bool:
         """Return whether listing the file of a route gives a cluster that route, and no other."""
@@ -204,9 +205,7 @@ class Corrections:
         files = {i for i in own if self._variants.is_inside_project(i) and not is_mounted(i)}
         counts = Counter(map(posixpath.dirname, files))
         groups = [
-            file
-            for file in files
-            if self.readers.is_build_file(file) or counts[posixpath.dirname(file)] > 1
+            file for file in files if is_build_file(file) or counts[posixpath.dirname(file)] > 1
         ]
         directories = {self._widen(file, sources) for file in groups} - files
         patterns = []

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import chain, filterfalse
-from posixpath import basename, dirname
+from posixpath import dirname
 
 from qoslint.config.corrections import Correction, format_corrections
 from qoslint.core.fields import get_str
@@ -19,7 +19,7 @@ from qoslint.discovery.targets import Plan
 from qoslint.engine.runner import Violation
 from qoslint.project.error_evidence import find_subject_document
 from qoslint.project.placement.entries import ConfigEntries
-from qoslint.project.placement.readers import Readers, get_source
+from qoslint.project.placement.readers import Readers, get_source, is_build_file
 from qoslint.project.selection.types import get_route
 from qoslint.project.state import ProjectState
 from qoslint.renderers.kustomize.references import walk_includes
@@ -27,7 +27,6 @@ from qoslint.source.document import Document, InvalidDocument, Route
 from qoslint.source.files.exclusion import build_exclude_filter, format_exclude_pattern
 from qoslint.source.files.paths import find_enclosing, iter_parents
 from qoslint.source.files.remote import is_mounted
-from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 
 _UNKNOWN_USE = (
     DeploymentStatus.ENTRY_POINT,
@@ -132,20 +131,20 @@ def _widen_to_directories(
 
 
 def _get_input_path(file: str) -> str:
-    return dirname(file) if _is_build_file(file) else file
+    return dirname(file) if is_build_file(file) else file
 
 
 def _trace_error(file: str, document: Document | InvalidDocument, state: ProjectState) -> list[str]:
     """Return the file that declares a document's target, and its inputs that lead to `file`."""
     route, rendered, plan = get_route(document), document.source.rendered, state.discovery.plan
-    if not (rendered and _is_build_file(route.file)):
+    if not (rendered and is_build_file(route.file)):
         return [route.file]
     inputs = {file} if isinstance(document, InvalidDocument) else set()
     for target in (item for item in plan.targets if item.route == route):
         if route.variant and any(layer.file == file for layer in target.values_layers):
             return [file]
         inputs.update(filterfalse(is_mounted, target.inputs))
-    builds = {dirname(item): item for item in inputs if _is_build_file(item)}
+    builds = {dirname(item): item for item in inputs if is_build_file(item)}
     goals = {file, find_enclosing(file, builds)}
     files = [route.file, *inputs & {file}]
     for directory, build_file in builds.items():
@@ -164,7 +163,3 @@ def _iter_configuration_files(state: ProjectState) -> Iterator[str]:
     for node in chain.from_iterable(spec.nodes for spec in state.config.clusters):
         yield node.ref.object.source
         yield from (setting.ref.object.source for setting in node.kubelet.values())
-
-
-def _is_build_file(file: str) -> bool:
-    return basename(file) in ("Chart.yaml", *KUSTOMIZATION_FILE_NAMES)

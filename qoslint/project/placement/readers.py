@@ -20,11 +20,17 @@ from qoslint.discovery.layout import CHART_FILE
 from qoslint.discovery.targets import Plan
 from qoslint.source.document import Route
 from qoslint.source.files.paths import iter_parents
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 
 
 def get_source(route: Route) -> Route:
     """Return the start of a route."""
     return Route(route.file, route.variant)
+
+
+def is_build_file(file: str) -> bool:
+    """Return whether a file makes its directory a chart or a kustomization."""
+    return posixpath.basename(file) in (CHART_FILE, *KUSTOMIZATION_FILE_NAMES)
 
 
 class Readers:
@@ -53,16 +59,6 @@ class Readers:
     def is_target(self, source: Route) -> bool:
         """Return whether a source is rendered or deploys something, unlike a plain file."""
         return source in self._target_sources
-
-    def is_build_file(self, file: str) -> bool:
-        """Return whether a file makes its directory a chart or a kustomization."""
-        return file in self._build_files
-
-    @cached_property
-    def _build_files(self) -> frozenset[str]:
-        layout = self._plan.layout
-        charts = (posixpath.join(directory, CHART_FILE) for directory in layout.charts)
-        return layout.kustomization_files.union(charts)
 
     @cached_property
     def _inputs(self) -> Mapping[Route, set[str]]:

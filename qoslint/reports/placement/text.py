@@ -152,7 +152,8 @@ def format_listing(listing: ListingJson) -> str:
 
     corrections, entries = [], []
     if into in ("paths", "entry"):
-        corrections = [Correction(key, fields[key], into == key, at) for key in fields]
+        for key, value in fields.items():
+            corrections.append(Correction(key, value, extends=key == into, entry=at))
     else:
         entries.append({"name": name, **fields})
     if listing["needsStandalone"] and into != "paths":

@@ -43,6 +43,7 @@ _PRIVATE_PARAMETER = re.compile(
     re.VERBOSE,
 )
 _SCHEME = re.compile(r"\A\w+://")
+_HOST_AND_PATH = re.compile(r"(?:\w+://)?[\w-]++(?:\.[\w-]++)++(?::\d++)?/")
 _SSH_USER = re.compile(r"ssh://[\w.-]+@")
 _WORD = re.compile(r"\S+")
 _MARKS = re.compile("[@?&]")
@@ -92,7 +93,9 @@ def strip_credentials(url: str) -> str:
 
 
 def find_server_login(server: str) -> str:
-    """Return all from the scheme to the last `@`, for which an API server has no other use."""
+    """Return all from the scheme to the last `@`, unless a host and a path come first."""
+    if _HOST_AND_PATH.match(server):
+        return ""
     return _SCHEME.sub("", server[: server.rfind("@") + 1])
 
 

@@ -33,7 +33,8 @@ def mask_field(value: object, path: FieldPath) -> object:
 
 
 def _mask_scalar(text: str, path: FieldPath) -> str:
-    parent, key = map(str, ("", "", *path)[-2:])
+    key = str(path[-1]) if path else ""
+    parent = str(path[-2]) if len(path) > 1 else ""
     if parent in QUANTITY_LISTS and is_meant_as_resource(key, parent):
         return hide_joined_entry(text)
     if _is_among_quantities(path):

@@ -1,9 +1,12 @@
 """Following the advice about a LimitRange or quota that may be deployed with a pod."""
 
+import json
 import re
 
 import pytest
+from click.testing import CliRunner
 
+from qoslint.cli.main import cli
 from tests.pasting import CONFIG, paste
 from tests.scenarios.diff.builders import LOOSE, POD, TIGHT, check
 from tests.scenarios.inputs.builders import list_pods
@@ -138,6 +141,26 @@ def test_source_with_a_claim_is_listed_under_paths(history, build):
 def test_quota_is_tried_with_the_limit_range_of_its_source(history, build):
     history.commit(build(CPU_QUOTA, CPU_DEFAULTS) | {"jobs/nightly.yaml": UNLIMITED})
     assert "QOS216" not in list_rules(check(history)[1])
+
+
+def test_class_is_named_although_the_quota_beside_it_rejects_the_pod(history):
+    high = "{apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, metadata: {name: a}, value: 9}"
+    pod = UNLIMITED.replace("spec: {", "spec: {priorityClassName: a, ")
+    history.commit(build_overlay(CPU_QUOTA, high) | {"jobs/nightly.yaml": pod})
+    assert list_rules(check(history)[1]) == ["QOS216", "QOS216"]
+
+
+def test_pod_is_listed_together_with_the_manifests_beside_it(history):
+    beside = {"jobs/nightly.yaml": UNLIMITED, "jobs/other.yaml": LIMITED.replace("web", "other")}
+    history.commit(build_overlay(CPU_QUOTA, LIMITED) | beside)
+    assert "paths: [jobs, overlays/prod]," in find_help(history, "QOS216")
+
+
+def test_standard_input_is_in_no_setting(history):
+    history.commit(build_overlay(CPU_QUOTA, LIMITED))
+    text = CliRunner().invoke(cli, ["check", "-", "--format=json"], input=UNLIMITED).stdout
+    [advice] = (item["help"] for item in json.loads(text)["findings"] if item["rule"] == "QOS216")
+    assert "list what deploys each of them" in advice
 
 
 def test_context_has_each_file_that_was_tried(history):

@@ -187,3 +187,9 @@ def test_listing_the_files_of_flux_does_not_block_for_an_old_error(history, othe
     for listed in (other, EACH_FILE)[::order]:
         history.commit(make_bootstrap(listed, "{requests: {memory: 2Gi}, limits: {memory: 1Gi}}"))
     assert (check(history)[0], check(history, "--since=HEAD~1")[0]) == (1, 0)
+
+
+def test_replaced_kustomization_is_no_gap(history):
+    files = make_bootstrap(EACH_FILE) | {"clusters/eu/remote.yaml": flux("more", "more")}
+    history.commit(files | {"more/a.yaml": sized_pod("more")})
+    assert history.status("check", "--require-complete") == 0

@@ -36,6 +36,7 @@ from qoslint.engine.runner import Violation
 from qoslint.source.document import Document
 from qoslint.source.edit.annotated_yaml import format_flow_value
 from qoslint.source.locations import DocumentIndex
+from qoslint.source.masking.messages import hide_assigned_value
 
 _PRESET_WARNING = (
     "The chart may drop its preset or fallback once you set one value, so write all requests and "
@@ -57,7 +58,8 @@ def _format_stable_path(data: object, path: FieldPath) -> str:
     text = ""
     for end, step in enumerate(path, start=1):
         name = get_at_path(data, (*path[:end], "name")) if isinstance(step, int) else None
-        part = f"[{name}]" if isinstance(name, str) and name else format_field_path((step,))
+        is_named = isinstance(name, str) and name
+        part = f"[{_mask_step(str(name))}]" if is_named else format_field_path((_mask_step(step),))
         if text and not part.startswith("["):
             text += "."
         text += part
@@ -121,6 +123,11 @@ def _merge_across_clusters(
     return list(merged.values())
 
 
+def _mask_step(step: str | int) -> str | int:
+    """Hide the value in a key such as `pw=hunter2`."""
+    return hide_assigned_value(step) if isinstance(step, str) else step
+
+
 def _build_finding(
     items: Sequence[Violation], fix: tuple[Replacement, ...], documents: DocumentIndex
 ) -> Finding:
@@ -147,7 +154,7 @@ def _build_finding(
         clusters=tuple(
             dict.fromkeys(affected.cluster for affected in affected_objects if affected.cluster)
         ),
-        field=format_field_path(first.ref.path),
+        field=format_field_path(tuple(map(_mask_step, first.ref.path))),
         related=_collect_related(items, first),
         fixes=fix,
         edits=edits,

@@ -3,7 +3,10 @@
 import json
 
 import pytest
+from click.testing import CliRunner
 
+from qoslint.cli.main import cli
+from tests.builders import format_container, format_pod
 from tests.places.layouts import format_object
 
 PASSWORD = "Kp4fake8Tw"
@@ -155,3 +158,12 @@ def test_variable_among_the_resources_of_a_kustomization_is_hidden(repository, q
     output = qoslint("check", "-v").stdout + qoslint("check", "-o", "json").stdout
     assert "DB_PASSWORD=***" in output
     assert PASSWORD not in output
+
+
+@pytest.mark.parametrize("output", ["json", "sarif"])
+def test_field_of_a_finding_hides_an_assignment_in_a_key(repository, output):
+    pod = format_pod("web", format_container(), nodeSelector="{DB_PASS=Hunter12pw: x}")
+    root = repository.write({"pod.yaml": pod}).root
+    result = CliRunner().invoke(cli, ["check", str(root), "--format", output])
+    assert "nodeSelector[DB_PASS=***]" in result.stdout
+    assert "Hunter12pw" not in result.stdout

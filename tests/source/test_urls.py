@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.source.files.urls import redact_url, strip_credentials
+from qoslint.source.files.urls import redact_url, strip_credentials, strip_server_login
 from qoslint.source.masking.excerpts import mask_urls
 from qoslint.source.masking.messages import hide_values
 
@@ -66,3 +66,14 @@ def test_public_url_stays_whole(url):
 def test_other_words_of_a_line_are_not_part_of_a_url():
     line = "# https://wiki.example is down? Ask ops@shop.example"
     assert mask_urls(line) == line
+
+
+@pytest.mark.parametrize(
+    ("server", "expected"),
+    [
+        ("https://admin:pa/ss@east.example:6443", "https://east.example:6443"),
+        ("https://east.example/clusters/admin@prod", "https://east.example/clusters/admin@prod"),
+    ],
+)
+def test_server_loses_its_login_but_not_its_path(server, expected):
+    assert strip_server_login(server) == expected

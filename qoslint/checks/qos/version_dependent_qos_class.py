@@ -25,7 +25,11 @@ def check_pod(pod: PodView) -> Iterator[Problem]:
     gates = "" if features == resolve_features(version) else " with this cluster's feature gates"
     difference = f" but {join_with_and(map(str, others))}" if others else ""
     is_near = any(other.is_near(version) for other in others)
-    advice = f"Move `resources` into {pod.main_container.label}, beside `image`."
+    main = pod.main_container
+    written = [i.resources for i in pod.effective.authored.containers if i.name == main.name]
+    advice = f"Move `resources` into {main.label}, beside `image`."
+    if any(item.requests or item.limits for item in written):
+        advice += " Merge it with the `resources` that the container already has."
     yield Problem(
         pod.ref("resources", part=FieldPart.KEY),
         f"{OBJECT} is {pod.qos} on Kubernetes {version}{gates} ({handling}){difference}.",

@@ -10,7 +10,7 @@ the source of the object has:
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import chain
@@ -20,7 +20,7 @@ from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.membership.standalone import lacks_namespace
 from qoslint.config.corrections import Correction, format_corrections
 from qoslint.core.grouping import group_by
-from qoslint.core.results.findings import ObjectId
+from qoslint.core.results.findings import ObjectId, Severity
 from qoslint.engine.runner import BoundProblem
 from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.project.placement.corrections import Corrections
@@ -39,7 +39,9 @@ def add_context_advice(problems: Sequence[BoundProblem], state: ProjectState) ->
             users[undecided.object, bound.affected.cluster] += undecided.workloads
 
     # One finding stands for all workloads that the object would change, and so does its setting.
-    advisor = _Advisor(state)
+    errors = (bound for bound in problems if bound.rule.severity is Severity.ERROR)
+    faulty = {bound.problem.ref.object for bound in errors}
+    advisor = _Advisor(state, faulty)
     advice = {key: advisor.advise(*key, workloads) for key, workloads in users.items()}
     completed = []
     for bound in problems:
@@ -51,7 +53,8 @@ def add_context_advice(problems: Sequence[BoundProblem], state: ProjectState) ->
 
 
 class _Advisor:
-    def __init__(self, state: ProjectState) -> None:
+    def __init__(self, state: ProjectState, faulty: Container[ObjectId]) -> None:
+        self._faulty = faulty
         self._state, self._router = state, state.selector.router
         self._variants = state.discovery.plan.graph.variants
         self._corrections = Corrections(state)
@@ -108,7 +111,7 @@ class _Advisor:
         if is_listable and is_movable and (listing := corrections.find_listing(routes, name)):
             return (
                 f"If the {obj.kind} and the pods are in one cluster, such as {name}, "
-                f"{format_listing(listing)}."
+                f"{format_listing(listing)}. Do the same for each other cluster that gets it."
             )
         return (
             f"If the {obj.kind} and the pods are in one cluster, list what deploys each of them "
@@ -130,12 +133,13 @@ class _Advisor:
 
     @cached_property
     def _checked_files(self) -> set[str]:
-        """The files and sources on which the checking of a workload or claim may depend."""
+        """The files on which the checking of a workload, a claim or an error depends."""
         inventory = self._state.inventory
         workloads = [item.object for item in inventory.items if item.workloads]
         claims = inventory.by_kind.get(CLAIM_KIND, ())
+        faulty = (item.object for item in inventory.items if item.object.id in self._faulty)
         files: set[str] = set()
-        for obj in chain(workloads, claims):
+        for obj in chain(workloads, claims, faulty):
             files.update((obj.file, obj.origin_file))
         # Without a workload, only the quota beside some claims gets their environment checked.
         alone = {obj.target for obj in claims} - {obj.target for obj in workloads}

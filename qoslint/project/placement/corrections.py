@@ -55,13 +55,18 @@ class Corrections:
         if shares_chart and is_standalone and all(map(self._router.is_standalone, siblings)):
             exclude_chart = self._list_patterns(sources | siblings)
 
+        listing, needs_pods = None, False
         if is_standalone:
             cluster = self.choose_cluster(routes[0], variant)
-            listing, exclude = self.find_listing([routes], cluster), self._list_patterns(sources)
+            # In a new cluster of its own, a LimitRange or quota would apply to nothing.
+            needs_pods = cluster == _EXAMPLE_CLUSTER and self._has_only_context(sources)
+            listing = None if needs_pods else self.find_listing([routes], cluster)
+            exclude = self._list_patterns(sources)
         else:
-            listing, exclude = None, self._list_entry_patterns(get_source(routes[0]))
+            exclude = self._list_entry_patterns(get_source(routes[0]))
         return {
             "listing": listing,
+            "needsPods": needs_pods,
             "exclude": exclude,
             "sharesChart": shares_chart,
             "excludeChart": exclude_chart,
@@ -122,6 +127,10 @@ class Corrections:
         has_project = self._state.config.directory is not None
         return has_project and route.file != STDIN and self._variants.is_inside_project(route.file)
 
+    def _has_only_context(self, sources: Set[Route]) -> bool:
+        """Return whether some sources have no workload, but an object such as a quota."""
+        return self._workload_sources.isdisjoint(sources) and bool(self._context_sources & sources)
+
     def _can_list(self, route: Route, cluster: str) -> bool:
         """Return whether listing the file of a route gives a cluster that route, and no other."""
         destination = self._plan.graph.resolve_destination(route.destination)
@@ -142,7 +151,7 @@ class Corrections:
         if self.readers.is_target(min(sources)):
             return sources
         neighbors = set(self.add_neighbors(sorted(sources)))
-        return neighbors if self._workload_routes.isdisjoint(neighbors - sources) else sources
+        return neighbors if self._workload_sources.isdisjoint(neighbors - sources) else sources
 
     def _build_listing(self, cluster: str, paths: list[str], moved: Set[Route]) -> ListingJson:
         """Return a setting that changes nothing else.
@@ -235,10 +244,17 @@ class Corrections:
         return {spec.name for spec in self._router.declared.values() if not spec.paths}
 
     @cached_property
-    def _workload_routes(self) -> set[Route]:
-        """The routes that have a workload, or may have one in a part that is not loaded."""
+    def _workload_sources(self) -> set[Route]:
+        """The sources that have a workload, or may have one in a part that is not loaded."""
         inventory = self._state.inventory
-        return {item.route for item in inventory.items if item.workloads} | inventory.skipped_routes
+        routes = {item.route for item in inventory.items if item.workloads}
+        return set(map(get_source, routes | inventory.skipped_routes))
+
+    @cached_property
+    def _context_sources(self) -> set[Route]:
+        return {
+            get_source(item.route) for item in self._state.inventory.items if item.is_supporting
+        }
 
 
 def _is_chart(file: str) -> bool:

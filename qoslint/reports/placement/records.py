@@ -106,6 +106,8 @@ class CorrectionsJson(TypedDict):
 
     listing: ListingJson | None
     """None in a cluster, and if only the name of its environment can choose the cluster."""
+    needsPods: bool
+    """Whether there is no `listing` because the source would be in a cluster without pods."""
     exclude: list[str]
     """The patterns that remove the source, and no other. Empty if there are none."""
     sharesChart: bool

@@ -128,6 +128,11 @@ def _advise_listing(placement: PlacementJson, corrections: CorrectionsJson) -> s
     if listing := corrections["listing"]:
         edit = format_listing(listing)
         return f"If it is deployed to a cluster, such as {listing['cluster']}, {edit}."
+    if corrections["needsPods"]:
+        return (
+            "If it is deployed to a cluster, list it under that cluster's `paths` together with "
+            "the pods that it applies to."
+        )
     environment = placement["environment"]
     if environment and environment["source"] in _STATED:
         return (

@@ -250,7 +250,8 @@ def test_message_mentions_feature_gates(repository):
         "Pod default/p is Burstable on Kubernetes 1.36 with this cluster's feature gates "
         "(pod-level resources are dropped) but Guaranteed on 1.34 to 1.36 (pod-level resources "
         "apply) and Guaranteed on 1.37 (pod-level resources are defaulted after LimitRanges). "
-        "help: Move `resources` into container 'app', beside `image`."
+        "help: Move `resources` into container 'app', beside `image`. "
+        "Merge it with the `resources` that the container already has."
     )
 
 

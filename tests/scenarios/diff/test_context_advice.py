@@ -116,7 +116,7 @@ def build_directory(*objects):
 
 
 def follow(history, files):
-    advice = find_help(history, "QOS216").partition(" Otherwise")[0]
+    advice = re.split(" Otherwise| Do the same", find_help(history, "QOS216"))[0]
     history.commit({CONFIG: paste(files.get(CONFIG, ""), advice)})
 
 
@@ -154,6 +154,12 @@ def test_pod_is_listed_together_with_the_manifests_beside_it(history):
     beside = {"jobs/nightly.yaml": UNLIMITED, "jobs/other.yaml": LIMITED.replace("web", "other")}
     history.commit(build_overlay(CPU_QUOTA, LIMITED) | beside)
     assert "paths: [jobs, overlays/prod]," in find_help(history, "QOS216")
+
+
+def test_file_with_an_error_is_listed_under_paths(history):
+    faulty = CPU_QUOTA.replace("team", "other").replace("limits.cpu: 4", "limits.memory: 1GB")
+    history.commit(build_manifest(CPU_QUOTA, faulty) | {"jobs/nightly.yaml": UNLIMITED})
+    assert "paths: [jobs/nightly.yaml, prod/all.yaml]" in find_help(history, "QOS216")
 
 
 def test_standard_input_is_in_no_setting(history):

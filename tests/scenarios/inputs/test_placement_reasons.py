@@ -8,6 +8,7 @@ import pytest
 from qoslint.core.schema import validate_json
 from tests.pasting import CONFIG, paste
 from tests.scenarios.inputs.builders import (
+    LIMITS,
     REMOTES,
     app,
     chart,
@@ -430,3 +431,10 @@ def test_a_new_entry_adopts_no_other_source_of_its_environment(history):
 
     pods = list_pods(history.repository)
     assert (sorted(pods["prod"].split()), pods["standalone/prod"]) == (["web", "wiki"], "mail")
+
+
+def test_a_limit_range_gets_no_cluster_without_pods(history):
+    history.commit({"platform/limits.yaml": LIMITS, "web/web.yaml": sized_pod("web")})
+    text = " ".join(run(history, "clusters", "-v").split())
+    assert "together with the pods that it applies to" in text
+    assert re.findall(r"paths: \[(.*?)\]", text) == ["web/web.yaml"]

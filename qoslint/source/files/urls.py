@@ -43,7 +43,7 @@ _PRIVATE_PARAMETER = re.compile(
     re.VERBOSE,
 )
 _SCHEME = re.compile(r"\A\w+://")
-_HOST_AND_PATH = re.compile(r"(?:\w+://)?[\w-]++(?:\.[\w-]++)++(?::\d++)?/")
+_HOST_AND_PATH = re.compile(r"(?:\w+://)?[\w-]++(?>(?:\.[\w-]++)+)(?::\d++)?/")
 _SSH_USER = re.compile(r"ssh://[\w.-]+@")
 _WORD = re.compile(r"\S+")
 _MARKS = re.compile("[@?&]")

@@ -3,17 +3,20 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import TypeAlias
 
-from qoslint.analysis.quotas import QuotaLoad, QuotaShortfall, compute_quota_loads
+from qoslint.analysis.budgets.amounts import format_total
+from qoslint.analysis.budgets.loads import Load, PodShare, Share, Shortfall
+from qoslint.analysis.budgets.quotas import index_quotas, iter_quota_loads
 from qoslint.analysis.scheduling import UnschedulableWorkload, find_unschedulable
-from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.rejections import WorkloadRejection
 from qoslint.core.fields import get_field
+from qoslint.k8s.admission.object_counts import POD_KIND
 from qoslint.k8s.admission.resource_quotas import compute_quota_usage
 from qoslint.k8s.api.admission_outcome import RejectionReason
 from qoslint.k8s.api.pod import Resources
@@ -35,9 +38,11 @@ _LIMIT_RANGE_REASONS = (
 class _QuotaExcess:
     """A quota that is too small for all its pods, or for the extra pods of one workload."""
 
-    load: QuotaLoad
-    shortfall: QuotaShortfall
-    blocked: EvaluatedWorkload | None = None
+    shares: Sequence[Share]
+    shortfall: Shortfall
+    blocked: Share | None = None
+    purpose: str = ""
+    """What the extra pods are for, as a phrase that starts with a space."""
 
 
 class ClusterSizes:
@@ -80,19 +85,27 @@ class ClusterSizes:
         """The exceeded quotas, by cluster, name, quota key and blocked workload."""
         excesses: dict[tuple[str, ...], _QuotaExcess] = {}
         for cluster in self.clusters:
-            for load in compute_quota_loads(include_context(cluster)):
-                name = cluster.cluster.name, cluster.cluster.qualified_name(load.object)
-                for shortfall in load.find_shortfalls():
-                    excesses[*name, shortfall.key] = _QuotaExcess(load, shortfall)
-                for share, shortfall, _ in (
-                    *load.find_blocked_scaling(),
-                    *load.find_blocked_rollouts(),
-                ):
-                    blocked = share.evaluated
-                    excesses[*name, shortfall.key, blocked.label] = _QuotaExcess(
-                        load, shortfall, blocked
-                    )
+            loads = iter_quota_loads(cluster, index_quotas(cluster))
+            for load in (item for item in loads if item.kind == POD_KIND):
+                for excess in _iter_excesses(load):
+                    blocked = excess.blocked.label if excess.blocked else ""
+                    name = cluster.cluster.name, load.budget.label
+                    excesses[*name, excess.shortfall.key, blocked] = excess
         return excesses
+
+
+def _iter_excesses(load: Load) -> Iterator[_QuotaExcess]:
+    """Yield all that QOS803 could report about pods. The Jobs count, to be on the safe side."""
+    with_jobs = load.with_jobs()
+    shares = with_jobs.demand.shares
+    yield from (_QuotaExcess(shares, shortfall) for shortfall in with_jobs.shortfalls)
+    for share, shortfall, _ in (
+        *with_jobs.find_blocked_scaling(),
+        *with_jobs.find_blocked_rollouts(),
+    ):
+        yield _QuotaExcess(shares, shortfall, share, f" to roll out or scale {share.label}")
+    for share, shortfall, _ in load.find_blocked_recurring():
+        yield _QuotaExcess((*load.demand.shares, share), shortfall, share, f" to run {share.label}")
 
 
 def find_side_effects(
@@ -148,14 +161,13 @@ def _blame_quota_excesses(before: ClusterSizes, after: ClusterSizes) -> dict[Wor
     for identity, excess in after.quota_excesses.items():
         if excess.blocked and identity in before.quota_excesses:
             continue
-        shortfall = excess.shortfall
-        purpose = f" to roll out or scale {excess.blocked.label}" if excess.blocked else ""
+        name, limit, needed = excess.shortfall
         reason = (
-            f"ResourceQuota {identity[1]} would need {shortfall.needed_text} {shortfall.key}"
-            f"{purpose} ({shortfall.hard_text} allowed)"
+            f"{identity[1]} would need {format_total(needed, name)} {name}{excess.purpose} "
+            f"({limit.canonical()} allowed)"
         )
         growth = _measure_growth(excess, before, after)
-        missing = shortfall.needed - shortfall.hard
+        missing = excess.shortfall.excess
         for key in sorted(growth, key=lambda key: (key not in effects, -growth[key])):
             if missing > 0 and growth[key] > 0:
                 effects.setdefault(key, reason)
@@ -167,7 +179,7 @@ def _measure_growth(
     excess: _QuotaExcess, before: ClusterSizes, after: ClusterSizes
 ) -> dict[WorkloadKey, int]:
     """Return how many billionths each workload has added to the need for a quota."""
-    name, shares = excess.shortfall.key, excess.load.shares
+    name, shares = excess.shortfall.key, [i for i in excess.shares if isinstance(i, PodShare)]
     extra = excess.shortfall.needed - sum(share.compute_usage(name) for share in shares)
     growth = {}
     for share in shares:
@@ -178,6 +190,6 @@ def _measure_growth(
         if old and old.admitted is not False:
             old_usage = compute_quota_usage(old.pod, old.namespace_scope.scope.features)
             old_per_pod = old_usage.get(name, ZERO).nanos
-        pods = share.count + (extra // per_pod if share.evaluated is excess.blocked else 0)
+        pods = share.count + (extra // per_pod if share is excess.blocked else 0)
         growth[key] = pods * (per_pod - old_per_pod)
     return growth

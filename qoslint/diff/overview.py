@@ -8,6 +8,7 @@ from typing import TypeAlias
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.pod_counts import count_pods
 from qoslint.cluster.admission.summary import get_pod_status
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS, iter_authored_containers
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str
@@ -31,7 +32,7 @@ from qoslint.diff.records import (
     PropertyValue,
     WorkloadChange,
 )
-from qoslint.diff.upgrades import count_replicas, describe_total
+from qoslint.diff.upgrades import describe_total
 from qoslint.source.masking.fields import mask_field
 from qoslint.source.masking.messages import hide_assigned_value
 
@@ -56,7 +57,7 @@ def iter_rescaled_workloads(
         for before, after, change_type in pair_workloads(clusters):
             if before is None or after is None or after in changed:
                 continue
-            if count_replicas(before) != count_replicas(after):
+            if count_pods(before).known_minimum != count_pods(after).known_minimum:
                 yield WorkloadChange(change_type, before, after)
 
 
@@ -173,7 +174,7 @@ def _collect_values(evaluated: EvaluatedWorkload | None) -> _Values:
     """Return the replicas, priority and amounts of a pod after admission."""
     if evaluated is None or evaluated.effective is None:
         return {}
-    values: _Values = {_REPLICAS: count_replicas(evaluated)}
+    values: _Values = {_REPLICAS: count_pods(evaluated).known_minimum}
     values |= get_pod_properties(evaluated.effective, ())
     for _, container in evaluated.effective.pod.containers_with_paths():
         values |= iter_resource_properties(container.resources, container.name)

@@ -7,13 +7,12 @@ from collections.abc import Callable, Iterator, Mapping
 from itertools import product
 from typing import TypeAlias
 
-from qoslint.analysis.quotas import count_pods
 from qoslint.analysis.side_effects import ClusterSizes
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.pod_counts import count_cluster_pods
 from qoslint.cluster.names import describe_place, get_shown_name
 from qoslint.core.measurements import UsageResource
 from qoslint.core.results.findings import OBJECT
-from qoslint.diff.upgrades import count_replicas
 from qoslint.discovery.inference.graph import DeploymentGraph
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.objects import DEPLOYING_KINDS
@@ -76,10 +75,7 @@ class ProjectSizes(ClusterSizes):
             for evaluated in cluster.workloads:
                 if (effective := evaluated.effective) and effective.admitted is not False:
                     request = get_amount(pod_requests(effective.pod, effective.features), resource)
-                    if evaluated.scalers:
-                        total += request * (count_replicas(evaluated) or 0)
-                    else:
-                        total += request * count_pods(evaluated, effective.pod, cluster)
+                    total += request * count_cluster_pods(evaluated, cluster.kubelets).minimum
         return total
 
     def _iter_copies(self, graph: DeploymentGraph) -> Iterator[tuple[Document, Document]]:

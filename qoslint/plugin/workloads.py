@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from functools import cached_property
 
+from qoslint.analysis.budgets.quotas import count_running_pods
 from qoslint.analysis.priorities import SERVING_KINDS
-from qoslint.analysis.quotas import count_running_pods
 from qoslint.analysis.rejections import report_rejection
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedNamespace
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload

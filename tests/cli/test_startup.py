@@ -36,7 +36,7 @@ UNNEEDED_MODULES = (
     *("qoslint.renderers.kustomize.build", "qoslint.core.system.process"),
     *("qoslint.usage.readers.loader", "qoslint.cluster.nodes.live_nodes", "statistics"),
     *("qoslint.eviction.bounds", "qoslint.analysis.scheduling", "qoslint.source.syntax.comments"),
-    *("qoslint.analysis.claims", "qoslint.analysis.quota_balance"),
+    *("qoslint.analysis.budgets.claims", "qoslint.analysis.budgets.balances"),
 )
 """If one of these appears, `python -X importtime -m qoslint check` shows what imports it."""
 SCRIPT = f"""

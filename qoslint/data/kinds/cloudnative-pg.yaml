@@ -1,4 +1,5 @@
-# CloudNativePG: pkg/specs/{pods,containers}.go and pkg/specs/pgbouncer/deployments.go.
+# CloudNativePG: pkg/specs/{pods,containers}.go, pkg/specs/pgbouncer/deployments.go and
+# pkg/reconciler/persistentvolumeclaim/build.go.
 source: https://github.com/cloudnative-pg/cloudnative-pg
 version: v1.30.0
 kinds:
@@ -29,6 +30,23 @@ kinds:
               resources: =store.spec.instanceSidecarConfiguration.resources
           containers:
             - {name: postgres, resources: =spec.resources}
+        volumeClaimTemplates:
+          - $if: =has(spec.storage)
+            claimName: =f'{metadata.name}-*'
+            spec:
+              storageClassName: =first(spec.storage.storageClass, spec.storage.pvcTemplate.storageClassName)
+              volumeAttributesClassName: =spec.storage.pvcTemplate.volumeAttributesClassName
+              resources:
+                requests:
+                  storage: =spec.storage.size or spec.storage.pvcTemplate.resources.requests.storage
+          - $if: =has(spec.walStorage)
+            claimName: =f'{metadata.name}-*-wal'
+            spec:
+              storageClassName: =first(spec.walStorage.storageClass, spec.walStorage.pvcTemplate.storageClassName)
+              volumeAttributesClassName: =spec.walStorage.pvcTemplate.volumeAttributesClassName
+              resources:
+                requests:
+                  storage: =spec.walStorage.size or spec.walStorage.pvcTemplate.resources.requests.storage
         sizedBy:
           - containers: [plugin-barman-cloud]
             field: spec.instanceSidecarConfiguration.resources

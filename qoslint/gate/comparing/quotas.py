@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import cache
 
-from qoslint.analysis.quota_balance import Need, QuotaBalance, QuotaUse, iter_balances
-from qoslint.analysis.quotas import round_total
+from qoslint.analysis.budgets.balances import QuotaBalance, iter_balances
+from qoslint.analysis.budgets.loads import Need
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.core.grouping import group_by
 from qoslint.core.text import join_truncated
@@ -20,6 +19,7 @@ from qoslint.reports.common.documents import QuotaKeyJson
 from qoslint.reports.common.quotas import (
     OMISSION_LABELS,
     describe_need,
+    round_total,
     serialize_quota_key,
 )
 from qoslint.reports.diff.document import QuotaChangeJson, QuotaKeyChangeJson
@@ -36,24 +36,24 @@ def list_quota_changes(
     pairs = list(_pair_balances(base, head))
     # A quota that no environment owns is in all of them, but usually has pods in only one.
     used = {item.object for pair in pairs for item in pair if item and not item.is_idle}
-    list_movers, changes = cache(_list_movers), dict[object, QuotaChangeJson]()
+    changes: dict[object, QuotaChangeJson] = {}
     for old, new in pairs:
         present, keys = [item for item in (old, new) if item], list(_compare_keys(old, new))
         if not keys or all(item.is_idle and item.object in used for item in present):
             continue
         # What one revision cannot read would look like room that is freed or taken.
-        if old and any(map(is_unread_at_head, old.use.objects)):
+        if old and any(map(is_unread_at_head, (old.object, *old.use.objects))):
             continue
-        if new and any(map(is_unread_at_base, new.use.objects)):
+        if new and any(map(is_unread_at_base, (new.object, *new.use.objects))):
             continue
         latest = present[-1]
         omissions = new.use.omissions if new else {}
-        movers = list_movers(old.use, new.use) if old and new else []
+        movers = _list_movers(old, new) if old and new else []
         lines = [
             f"Not counted: {OMISSION_LABELS[reason]}: {join_truncated(names)}"
             for reason, names in omissions.items()
         ]
-        if old and new and _frees_claims(old.use, new.use):
+        if old and new and _frees_claims(old, new):
             lines.append(_KEPT_CLAIMS)
         lines += (f"{item['key']}: {_describe_key(item['before'], item['after'])}" for item in keys)
         if movers:
@@ -122,7 +122,7 @@ def _compare_keys(
 def _measure_keys(balance: QuotaBalance | None) -> dict[str, object]:
     if balance is None:
         return {}
-    needs = {key: _omit_rollout(need) for key, need in balance.use.needs.items()}
+    needs = {key: _omit_rollout(need) for key, need in balance.needs.items()}
     return {key: (hard.nanos, needs.get(key)) for key, hard in balance.hard.items()}
 
 
@@ -131,22 +131,22 @@ def _omit_rollout(need: Need) -> Need:
     return need._replace(rollout=0)
 
 
-def _list_movers(old: QuotaUse, new: QuotaUse) -> list[str]:
+def _list_movers(old: QuotaBalance, new: QuotaBalance) -> list[str]:
     """Name the workloads and claims whose need differs, for a key that both revisions limit."""
     names = set()
-    for key in set(old.load.quota.hard).intersection(new.load.quota.hard):
-        before, after = old.needs_by_user.get(key, {}), new.needs_by_user.get(key, {})
+    for key in set(old.hard).intersection(new.hard):
+        before, after = old.get_needs_by_user(key), new.get_needs_by_user(key)
         for name in {*before, *after}:
             if _omit_rollout(before.get(name, Need())) != _omit_rollout(after.get(name, Need())):
                 names.add(name)
     return sorted(names)
 
 
-def _frees_claims(old: QuotaUse, new: QuotaUse) -> bool:
+def _frees_claims(old: QuotaBalance, new: QuotaBalance) -> bool:
     """Return whether a workload or claim needs less storage, which deletes no existing claim."""
-    for key in filter(is_claim_quota_key, new.load.quota.hard):
-        after = new.needs_by_user.get(key, {})
-        for name, need in old.needs_by_user.get(key, {}).items():
+    for key in filter(is_claim_quota_key, new.hard):
+        after = new.get_needs_by_user(key)
+        for name, need in old.get_needs_by_user(key).items():
             if after.get(name, Need()).minimum < need.minimum:
                 return True
     return False

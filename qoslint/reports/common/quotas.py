@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from qoslint.analysis.quota_balance import Omission, QuotaBalance
-from qoslint.analysis.quotas import format_quota_amount, round_total
+from qoslint.analysis.budgets.amounts import format_exact, format_total
+from qoslint.analysis.budgets.balances import QuotaBalance
+from qoslint.analysis.budgets.loads import Omission
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.reports.common.documents import QuotaKeyJson
 
@@ -13,6 +14,7 @@ OMISSION_LABELS: dict[str, str] = {
     Omission.POSSIBLE: "pods that may use this quota (if so, list it under `context`)",
     Omission.UNRENDERED: "sources that were not rendered",
     Omission.CLAIMS: "claims whose existence, size or class is uncertain",
+    Omission.OBJECTS: "objects whose existence or type is uncertain",
     Omission.NODES: "one pod for each further node",
     Omission.ADDITIONS: "sidecars, larger definitions or other additions",
 }
@@ -22,12 +24,17 @@ def serialize_quota_key(balance: QuotaBalance, key: str) -> QuotaKeyJson:
     """Return the exact figures of one key of a quota."""
     hard = balance.hard[key]
     figures: QuotaKeyJson = {"key": key, "hard": hard.canonical()}
-    if need := balance.use.needs.get(key):
-        figures["needed"] = format_quota_amount(need.minimum, key)
-        figures["left"] = format_quota_amount(hard.nanos - need.minimum, key)
-        figures["rollout"] = format_quota_amount(need.rollout, key)
-        figures["autoscalers"] = format_quota_amount(need.autoscalers, key)
+    if need := balance.needs.get(key):
+        figures["needed"] = format_exact(need.minimum, key)
+        figures["left"] = format_exact(hard.nanos - need.minimum, key)
+        figures["rollout"] = format_exact(need.rollout, key)
+        figures["autoscalers"] = format_exact(need.autoscalers, key)
     return figures
+
+
+def round_total(total: str, key: str) -> str:
+    """Make a figure of a document readable."""
+    return format_total(parse_quantity(total).nanos, key)
 
 
 def describe_need(figures: QuotaKeyJson) -> str:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from qoslint.analysis.quotas import round_total
+from qoslint.reports.common.quotas import round_total
 from tests.builders import build_object
 from tests.scenarios.diff.builders import check, follow_way_out
 from tests.scenarios.quotas.builders import (

@@ -163,8 +163,8 @@ def describe_cost(pod: PodExplanation, cost: CostJson | None, verbose: bool) -> 
     if cost is None or not cost["added"]:
         return ""
     total = ""
-    if verbose and cost["totalAdded"] and (pod["replicas"] or 0) > 1:
-        total = f", or {_format_amounts(cost['totalAdded'])} for all {pod['replicas']} pods"
+    if verbose and cost["totalAdded"] and (pod["minReplicas"] or 0) > 1:
+        total = f", or {_format_amounts(cost['totalAdded'])} for all {pod['minReplicas']} pods"
     return f"This reserves {_format_amounts(cost['added'])} more for each pod{total}."
 
 

@@ -111,8 +111,8 @@ def describe_scheduling(pod: PodExplanation, evaluation: EvaluationJson) -> Iter
     text = f"  The scheduler reserves {format_amounts(evaluation['requests'])} per pod"
     if evaluation["overhead"]:
         text += f", including overhead of {format_amounts(evaluation['overhead'])}"
-    if pod["totalRequests"] and (pod["replicas"] or 0) > 1:
-        text += f"; {format_exact_amounts(pod['totalRequests'])} for {pod['replicas']} pods"
+    if pod["totalRequests"] and (pod["minReplicas"] or 0) > 1:
+        text += f"; {format_exact_amounts(pod['totalRequests'])} for {pod['minReplicas']} pods"
     yield f"{text}."
     if evaluation["critical"]:
         yield "  The pod is critical, so the kubelet never evicts it."

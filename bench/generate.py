@@ -175,6 +175,32 @@ spec:
   hard: {{requests.memory: {memory}Ti}}
 """
 
+_STORAGE_QUOTA = """\
+apiVersion: v1
+kind: ResourceQuota
+metadata: {{name: quota-{n}, namespace: team}}
+spec:
+  hard: {{class-{n}.storageclass.storage.k8s.io/requests.storage: 25Gi}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {{name: store-{n}, namespace: team}}
+spec:
+  replicas: {replicas}
+  selector: {{matchLabels: {{app: store-{n}}}}}
+  template:
+    metadata: {{labels: {{app: store-{n}}}}}
+    spec:
+      containers:
+        - {{name: store, image: store, resources: {{requests: {{memory: 1{n}Mi}}}}}}
+  volumeClaimTemplates:
+    - metadata: {{name: data}}
+      spec:
+        accessModes: [ReadWriteOnce]
+        storageClassName: class-{n}
+        resources: {{requests: {{storage: 10Gi}}}}
+"""
+
 
 def generate_manifests(count: int) -> str:
     """Return a YAML stream: a LimitRange for each namespace, then `count` Deployments."""
@@ -259,6 +285,15 @@ def generate_quotas(quotas: int, pods: int) -> dict[str, str]:
         *(_generate_deployment(number, "team", rng) for number in range(pods)),
     ]
     return {"team.yaml": "---\n".join(documents)}
+
+
+def generate_storage_quotas(count: int, replicas: int) -> dict[str, str]:
+    """Return one namespace in which each directory has a storage class's quota and its user."""
+    files = {}
+    for number in range(count):
+        own_replicas = replicas if number == 0 else 1
+        files[f"store-{number}/all.yaml"] = _STORAGE_QUOTA.format(n=number, replicas=own_replicas)
+    return files
 
 
 def generate_clusters(count: int, listed: str, *, has_flux: bool) -> dict[str, str]:

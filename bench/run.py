@@ -21,6 +21,7 @@ from generate import (
     generate_fleet,
     generate_plain_files,
     generate_quotas,
+    generate_storage_quotas,
 )
 
 
@@ -101,6 +102,20 @@ def bench_quotas(root: Path, options: argparse.Namespace) -> Iterator[Row]:
     yield f"{count:,} quotas and Deployments", many, "one quota", one
 
 
+def bench_storage_quotas(root: Path, options: argparse.Namespace) -> Iterator[Row]:
+    count = max(round(40 * options.scale), 1)
+    small, large = (_measure_exceeded_class(root, number) for number in (count, 10 * count))
+    yield f"`--since`, {10 * count:,} quotas of a storage class", large, f"{count:,} quotas", small
+
+
+def _measure_exceeded_class(root: Path, count: int) -> Measurement:
+    """Measure the check of a change that exceeds one of the quotas."""
+    directory = write_files(root / str(count), generate_storage_quotas(count, 1))
+    commit_files(directory)
+    write_files(directory, generate_storage_quotas(count, 3))
+    return measure_check(directory, "--since=HEAD", "--no-cache")
+
+
 def bench_quota_views(root: Path, options: argparse.Namespace) -> Iterator[Row]:
     count = round(200 * options.scale)
     small = _measure_quota_views(root, count, count)
@@ -176,6 +191,7 @@ def bench_corpus(root: Path, options: argparse.Namespace) -> Iterator[Row]:
 
 SUITES = {
     "quotas": bench_quotas,
+    "storage-quotas": bench_storage_quotas,
     "quota-views": bench_quota_views,
     "clusters": bench_clusters,
     "charts": bench_charts,

@@ -27,10 +27,16 @@ SERVER_ARGUMENTS = {
         --advertise-address=127.0.0.1 --endpoint-reconciler-type=none
         --tls-cert-file=tls.crt --tls-private-key-file=tls.key --token-auth-file=tokens.csv
         --authorization-mode=RBAC --service-account-issuer=test --service-account-key-file=tls.key
-        --service-account-signing-key-file=tls.key --service-cluster-ip-range=10.0.0.0/24
+        --service-account-signing-key-file=tls.key --service-cluster-ip-range=10.0.0.0/16
         --allow-privileged --disable-admission-plugins=ServiceAccount
     """,
 }
+
+
+def _pluralize(kind):
+    if kind.endswith("y"):
+        return f"{kind[:-1]}ies"
+    return f"{kind}es" if kind.endswith("ss") else f"{kind.removesuffix('s')}s"
 
 
 class APIServer:
@@ -50,7 +56,7 @@ class APIServer:
 
     def send(self, method, obj, suffix=""):
         version, namespace = obj["apiVersion"], obj["metadata"].get("namespace")
-        plural = obj["kind"].lower() + ("es" if obj["kind"].endswith("s") else "s")
+        plural = _pluralize(obj["kind"].lower())
         scope = f"/namespaces/{namespace}" if namespace else ""
         name = "" if method == "POST" else f"/{obj['metadata']['name']}"
         path = f"/{'apis' if '/' in version else 'api'}/{version}{scope}/{plural}{name}{suffix}"

@@ -3,13 +3,16 @@
 The real controllers create the pods of the workloads, and the claims of their templates.
 """
 
+import random
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
 
 from qoslint.k8s.api.quantity import parse_quantity
 from tests.builders import build_container, build_object
+from tests.control_plane.quota_users import GENERATED_KEYS, OBJECT_KEYS, generate_users
 from tests.programs import require_variable
 from tests.scenarios.quotas.builders import (
     build_app,
@@ -43,6 +46,7 @@ def controllers(server):
         *(program, f"--kubeconfig={server.write_kubeconfig(server.token)}"),
         *(f"--controllers={CONTROLLERS}", "--leader-elect=false"),
         *("--secure-port=0", "--bind-address=127.0.0.1"),
+        *("--kube-api-qps=1000", "--kube-api-burst=1000"),
     ]
     log = server.home / "controllers.log"
     with log.open("w") as stream, subprocess.Popen(command, stderr=stream) as process:
@@ -50,6 +54,10 @@ def controllers(server):
             yield
         finally:
             process.kill()
+
+
+def to_nanos(amounts):
+    return {key: parse_quantity(amount).nanos for key, amount in amounts.items()}
 
 
 def build_scoped_quota(name, scope, keys):
@@ -99,9 +107,6 @@ def test_need_equals_the_usage_in_the_cluster(server, history):
         quota = server.request("GET", f"/api/v1/namespaces/shop/resourcequotas/{name}")
         return quota["status"].get("used", {})
 
-    def to_nanos(amounts):
-        return {key: parse_quantity(amount).nanos for key, amount in amounts.items()}
-
     for obj in objects:
         server.create(obj)
     server.wait_until(lambda: (count("pods"), count("persistentvolumeclaims")) == (5, 7))
@@ -114,3 +119,66 @@ def test_need_equals_the_usage_in_the_cluster(server, history):
         server.wait_until(lambda name=name, needs=needs: read_usage(name).keys() == needs.keys())
         assert to_nanos(needs) == to_nanos(read_usage(name))
         assert all(to_nanos(needs).values())
+
+
+def generate_namespace(name):
+    """Return the objects of a namespace, and its quotas."""
+    hard = dict.fromkeys((*KEYS, *OBJECT_KEYS, *GENERATED_KEYS), "1Ti")
+    quotas = [
+        build_scoped_quota("gold", "PriorityClass", ("pods", "limits.memory", "count/services")),
+        build_quota(hard),  # It comes last, so that its first usage has the other quota.
+    ]
+    objects = generate_users(random.Random(name))
+    for obj in (*objects, *quotas):
+        obj["metadata"]["namespace"] = name
+    return [build_object("Namespace", name, None), *objects], quotas
+
+
+def find_differences(explained, server):
+    """Return each need that differs from the usage. A controller adds to some kinds."""
+    recorded = server.request("GET", "/api/v1/resourcequotas")["items"]
+    usage = {"{namespace}/{name}".format(**i["metadata"]): i["status"] for i in recorded}
+    differences = {}
+    for quota in explained:
+        name = quota["name"].removeprefix("ResourceQuota ")
+        used = to_nanos(usage[name].get("used", {}))
+        needs = to_nanos({key: need for key, need in list_needs(quota).items() if need})
+        for key, need in needs.items():
+            is_below = key in GENERATED_KEYS and need < used.get(key, 0)
+            if need != used.get(key) and not is_below:
+                differences[name, key] = need, used.get(key)
+    return differences
+
+
+def are_all_pods_created(server):
+    for plural in ("deployments", "statefulsets"):
+        for item in server.request("GET", f"/apis/apps/v1/{plural}")["items"]:
+            if item["status"].get("replicas", 0) != item["spec"]["replicas"]:
+                return False
+    return True
+
+
+@pytest.mark.usefixtures("controllers")
+def test_generated_namespaces_agree_with_the_controller(server, history):
+    namespaces = {f"team-{n}": generate_namespace(f"team-{n}") for n in range(100)}
+    gold = build_object("PriorityClass", "gold", None, "scheduling.k8s.io/v1", value=9)
+    files = {f"{name}.yaml": dump(*own, *quotas) for name, (own, quotas) in namespaces.items()}
+    history.commit(files | {"gold.yaml": dump(gold)})
+    explained = explain_quotas(history, "quota", "--kube-version", server.version)
+
+    server.send("POST", gold)  # The other test may have created it.
+    for objects, _ in namespaces.values():
+        for obj in objects:
+            server.create(obj)
+    server.wait_until(lambda: are_all_pods_created(server))
+    for _, quotas in namespaces.values():
+        for quota in quotas:
+            server.create(quota)
+    deadline = time.monotonic() + 120
+    while (differences := find_differences(explained, server)) and time.monotonic() < deadline:
+        time.sleep(1)
+
+    assert differences == {}
+    assert len(explained) == 200
+    counted = {key for quota in explained for key, need in list_needs(quota).items() if need}
+    assert counted >= {*KEYS, *OBJECT_KEYS, *GENERATED_KEYS}

@@ -158,12 +158,21 @@ class EditFinder:
             yield self._find_upgrade_edit(obj)
             fields = (item for item in self._diff_object(obj) if _is_relevant(item, violation))
             yield from self._iter_closest_edits(violation, fields)
+            if violation.exceeded_quota and self._is_added(obj):
+                name = FieldRef(obj, ("metadata", "name"))
+                yield self._find_ref_edit(RevisionRef(RevisionSide.HEAD, name))
         if isinstance(failure := _get_document(violation.ref.object, self._head), InvalidDocument):
             yield from self._iter_deployer_edits(failure)
         elif violation.rule.check.kind.reads > Extent.OBJECT and not self._is_config_edited:
             # Any workload of the cluster may take the room, or the place in a ranking.
             others = self._changes_by_cluster.get(violation.affected.cluster, ())
             yield from self._iter_cause_edits(violation, others)
+
+    def _is_added(self, obj: ObjectId) -> bool:
+        document = _get_document(obj, self._head)
+        if not isinstance(document, Document):
+            return False
+        return _identify_object(document) not in self._base_documents
 
     @cached_property
     def _is_config_edited(self) -> bool:

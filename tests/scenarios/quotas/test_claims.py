@@ -2,7 +2,8 @@
 
 import pytest
 
-from qoslint.reports.common.quotas import round_total
+from qoslint.analysis.budgets.amounts import format_total
+from qoslint.k8s.api.quantity import parse_quantity
 from tests.builders import build_object
 from tests.scenarios.diff.builders import check, follow_way_out
 from tests.scenarios.quotas.builders import (
@@ -30,7 +31,8 @@ KEPT = build_claim("kept", "1Gi")
 EXPORT = build_claim("old", "9Gi") | {"status": {"phase": "Bound"}}
 EXPORT["metadata"] |= {"uid": "6f1c", "resourceVersion": "7", "creationTimestamp": "2020-01-01"}
 PATCH = build_claim("patched", "9Gi", accessModes=None)
-POSTGRES = {"instances": 3, "storage": {"size": "9Gi"}}
+BROKEN_STORE = build_store("db", 1, "9Gi")
+[BROKEN_STORE["spec"]["volumeClaimTemplates"]] = BROKEN_STORE["spec"]["volumeClaimTemplates"]
 
 
 def build_prometheus(shards=1, **storage):
@@ -121,7 +123,7 @@ def test_the_view_and_the_rule_count_the_same_claims(history, objects, storage, 
     [finding] = list_findings(history, "--select=QOS803")
 
     assert list_needs(quota) == {STORAGE: storage, CLAIMS: claims}
-    shown = round_total(storage, STORAGE)
+    shown = format_total(parse_quantity(storage).nanos, STORAGE)
     assert f"need {claims} {CLAIMS} (0 allowed) and {shown} {STORAGE}" in finding["message"]
 
 
@@ -135,10 +137,10 @@ def test_the_view_and_the_rule_count_the_same_claims(history, objects, storage, 
             build_app("logs", None, kind="DaemonSet", volumes=[build_ephemeral_volume("9Gi")]),
             "DaemonSet logs",
         ),
-        (build_prometheus(shards=2), "Prometheus main"),
+        (BROKEN_STORE, "StatefulSet db"),
         (
-            build_object("Cluster", "db", "shop", "postgresql.cnpg.io/v1", spec=POSTGRES),
-            "Cluster db",
+            build_object("RabbitmqCluster", "mq", "shop", "rabbitmq.com/v1beta1", spec={}),
+            "RabbitmqCluster mq",
         ),
     ],
 )

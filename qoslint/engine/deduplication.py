@@ -76,7 +76,8 @@ def group_violations(items: Iterable[Violation]) -> ViolationGroups:
     for item in items:
         # The aliases of a subchart reach the same line through different keys.
         location = replace(item.location, values_key=())
-        advice = item.help, describe_values_keys(item.location, item.values_keys)
+        keys = describe_values_keys(item.location, item.values_keys)
+        advice = item.help, item.baseline_remark, keys
         identity = (item.group_key,) if item.group_key else (location, item.template, advice)
         groups.setdefault((*_identify_subject(item), *identity), []).append(item)
     return sorted(_merge_across_clusters(groups.values()), key=_group_sort_key)
@@ -238,7 +239,8 @@ def _describe_inherited(items: Sequence[Violation]) -> str:
 
 def _format_help(violation: Violation, *to_set: str) -> str:
     advice = violation.help.replace(OBJECT, violation.affected.label)
-    if additions := [text for text in (*to_set, violation.verdict.explanation) if text]:
+    sentences = violation.baseline_remark, *to_set, violation.verdict.explanation
+    if additions := [text for text in sentences if text]:
         return " ".join([advice or violation.rule.describe().help, *additions])
     return advice
 

@@ -12,6 +12,9 @@ change, the gate adds the history BROKEN, and the same failure is an error.
 
 A setting that its container does not get is a warning in a full run. In a change, the gate adds a
 `Loss` to the evidence, which can make it an error.
+
+If a change is to blame for a finding that the baseline has an entry for, the gate records a
+`BaselineState`. Any finding can have one, including a warning that has no other evidence.
 """
 
 from __future__ import annotations
@@ -118,6 +121,17 @@ class History(Enum):
     """GitOps leaves the application out, and the change deletes some of its files."""
 
 
+class BaselineState(Enum):
+    """Why an entry of the baseline does not accept a finding in a change."""
+
+    ALTERED = auto()
+    """The finding has other values than at the base, which may be an improvement."""
+    STILL_INVALID = auto()
+    """The change replaces an impossible value with another one."""
+    RETURNED = auto()
+    """The entry matched nothing at the base. It may have been merged in advance."""
+
+
 class Loss(NamedTuple):
     """What a change does to a setting that Git has, but that its container does not get."""
 
@@ -131,7 +145,7 @@ class Loss(NamedTuple):
 
 
 class Evidence(NamedTuple):
-    """All that a verdict depends on."""
+    """All that a verdict depends on, apart from the baseline."""
 
     fault: Fault
     deployment_status: DeploymentStatus = DeploymentStatus.DEPLOYED
@@ -166,6 +180,8 @@ class Verdict(NamedTuple):
     """For a lowered error, why it is lowered and how to make it an error."""
     doubt: Doubt | None = None
     """The doubt that lowers the error, if one does."""
+    baseline_remark: str = ""
+    """Why the problem is reported although the baseline has an entry for it."""
 
 
 class _Row(NamedTuple):
@@ -219,6 +235,14 @@ _REASONS = {
     DeploymentStatus.UNREACHED: "neither Argo CD nor Flux deploys it",
     DeploymentStatus.STANDALONE: "nothing in the repository shows that it is deployed like this",
 }
+_ONLY_AS_BEFORE = "The baseline accepts this finding only as it was before the change."
+_BASELINE_REMARKS = {
+    BaselineState.ALTERED: _ONLY_AS_BEFORE,
+    BaselineState.STILL_INVALID: _ONLY_AS_BEFORE,
+    BaselineState.RETURNED: (
+        "The baseline has an entry for this finding, but it did not occur before the change."
+    ),
+}
 _BEYOND_GIT = (
     DoubtKind.LOOKUP,
     DoubtKind.CLUSTER_DEFAULTS,
@@ -238,8 +262,31 @@ _MISPLACED = (
 )
 
 
-def decide(evidence: Evidence) -> Verdict:
-    """Return the verdict on a problem that would be an error in a deployed target."""
+def decide(evidence: Evidence | Severity, baseline: BaselineState | None = None) -> Verdict:
+    """Return the verdict on a problem.
+
+    `evidence` is that of a problem that would be an error in a deployed target. For any other
+    problem, it is the severity that the rule or the configuration states.
+    """
+    verdict = _weigh(evidence) if isinstance(evidence, Evidence) else Verdict(evidence)
+    if baseline is None:
+        return verdict
+    if verdict.severity is not None and _is_excused_by_entry(evidence, baseline):
+        verdict = Verdict(min(verdict.severity, _WARNING))
+    return verdict._replace(baseline_remark=_BASELINE_REMARKS[baseline])
+
+
+def _is_excused_by_entry(evidence: Evidence | Severity, baseline: BaselineState) -> bool:
+    """Return whether an entry of the baseline makes a problem at most a warning."""
+    if baseline is BaselineState.STILL_INVALID:
+        return False
+    if isinstance(evidence, Severity):
+        return True
+    # The entry accepts the warning of a full run, and not the harm that a change does.
+    return evidence.loss is None and evidence.fault is not Fault.QUOTA
+
+
+def _weigh(evidence: Evidence) -> Verdict:
     if evidence.fault.is_only_listed:
         return Verdict(_LISTED)
     if evidence.loss and not _is_accident(evidence.loss):

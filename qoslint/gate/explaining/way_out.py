@@ -48,7 +48,10 @@ def _may_be_accepted(group: Sequence[Violation], head: ProjectState) -> bool:
     if any(item.explained_errors for item in group):
         return False
     errors = (item for item in group if item.severity is Severity.ERROR)
-    return any(item.lost or item.exceeded_quota or item.may_be_deliberate for item in errors)
+    return any(
+        item.lost or item.exceeded_quota or item.baseline_state or item.may_be_deliberate
+        for item in errors
+    )
 
 
 def _describe_suppression(group: Sequence[Violation], head: ProjectState) -> str:

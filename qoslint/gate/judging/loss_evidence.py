@@ -96,7 +96,7 @@ class LossEvidence:
             completed.append(replace(violation, accounts_for=workloads).with_evidence(evidence))
         errors = [item for item in completed if item.evidence and item.severity is Severity.ERROR]
         if errors and (advice := self._suggest_undoing(errors[0])):
-            completed = [replace(item, help=advice) for item in completed]
+            completed = [replace(item, help=advice, is_help_to_undo=True) for item in completed]
             if taken:  # Undoing the move restores the container, which had no preset before.
                 completed = [replace(item, inherited={}) for item in completed]
         if any(item.details for item in completed):
@@ -109,7 +109,8 @@ class LossEvidence:
     def _suggest_undoing(self, error: Violation) -> str:
         """Name the former key of a Helm value, unless the rule knows both the key and the edit."""
         assert error.lost is not None
-        if error.lost.kind not in _IN_HELM_VALUES or (error.suggested_keys and error.help):
+        has_help = error.help or error.baseline_remark
+        if error.lost.kind not in _IN_HELM_VALUES or (error.suggested_keys and has_help):
             return ""
         values = self._compare_values(error.location.file)
         move = values.find_move_under(error.location.span.start.line) if values else None

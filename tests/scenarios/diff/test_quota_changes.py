@@ -6,41 +6,8 @@ import pytest
 
 from tests.project import builders
 from tests.scenarios.diff.builders import check, follow_way_out
+from tests.scenarios.quotas.builders import JOB, QUOTA, WORKLOAD
 
-QUOTA = """\
-apiVersion: v1
-kind: ResourceQuota
-metadata: {name: team, namespace: shop}
-spec:
-  hard:
-    limits.memory: 1Gi
-"""
-WORKLOAD = """\
-apiVersion: apps/v1
-kind: StatefulSet
-metadata: {name: api, namespace: shop}
-spec:
-  replicas: %s
-  selector:
-    matchLabels: {app: api}
-  template:
-    metadata:
-      labels: {app: api}
-    spec:
-      containers:
-        - {name: api, image: api:1, resources: {limits: {memory: 512Mi}}}
-"""
-JOB = """\
-apiVersion: batch/v1
-kind: Job
-metadata: {name: migrate, namespace: shop}
-spec:
-  template:
-    spec:
-      restartPolicy: Never
-      containers:
-        - {name: job, image: api:1, resources: {limits: {memory: 512Mi}}}
-"""
 FULL = {"quota.yaml": QUOTA, "api.yaml": WORKLOAD % 2}
 EXCEEDED = FULL | {"api.yaml": WORKLOAD % 3}
 OTHER = {"other.yaml": (WORKLOAD % 1).replace("name: api", "name: other")}

@@ -3,46 +3,13 @@
 import pytest
 
 from tests.scenarios.diff.builders import accept_findings, check
+from tests.scenarios.quotas import builders
 
-QUOTA = """\
-apiVersion: v1
-kind: ResourceQuota
-metadata: {name: team, namespace: shop}
-spec:
-  hard:
-    requests.cpu: "1"
-    requests.memory: 1Gi
-"""
-WORKLOAD = """\
-apiVersion: apps/v1
-kind: StatefulSet
-metadata: {name: api, namespace: shop}
-spec:
-  replicas: %d
-  selector:
-    matchLabels: {app: api}
-  template:
-    metadata:
-      labels: {app: api}
-    spec:
-      containers:
-        - name: api
-          image: api:1
-          resources:
-            requests: {cpu: 100m, memory: 512Mi}
-            limits: {memory: 1Gi}
-"""
-JOB = """\
-apiVersion: batch/v1
-kind: Job
-metadata: {name: migrate, namespace: shop}
-spec:
-  template:
-    spec:
-      restartPolicy: Never
-      containers:
-        - {name: job, image: api:1, resources: {requests: {cpu: 100m, memory: 64Mi}}}
-"""
+# CPU is a second key of the quota, and it has room.
+QUOTA = builders.QUOTA + "    limits.cpu: 1\n"
+WORKLOAD, JOB = (
+    text.replace("512Mi", "512Mi, cpu: 100m") for text in (builders.WORKLOAD, builders.JOB)
+)
 EXCEEDED = {"quota.yaml": QUOTA, "api.yaml": WORKLOAD % 4}
 
 

@@ -8,6 +8,40 @@ from tests.builders import build_object, build_workload
 MEMORY, STORAGE, CLAIMS = "requests.memory", "requests.storage", "persistentvolumeclaims"
 FAST_STORAGE = "fast.storageclass.storage.k8s.io/requests.storage"
 URL = "https://git.example/shop"
+QUOTA = """\
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: team, namespace: shop}
+spec:
+  hard:
+    limits.memory: 1Gi
+"""
+WORKLOAD = """\
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: api, namespace: shop}
+spec:
+  replicas: %s
+  selector:
+    matchLabels: {app: api}
+  template:
+    metadata:
+      labels: {app: api}
+    spec:
+      containers:
+        - {name: api, image: api:1, resources: {limits: {memory: 512Mi}}}
+"""
+JOB = """\
+apiVersion: batch/v1
+kind: Job
+metadata: {name: migrate, namespace: shop}
+spec:
+  template:
+    spec:
+      restartPolicy: Never
+      containers:
+        - {name: job, image: api:1, resources: {limits: {memory: 512Mi}}}
+"""
 
 
 def dump(*objects):

@@ -67,3 +67,33 @@ def test_uncommenting_an_app_does_not_undeploy_it(history):
 
     assert "QOS008" not in [finding["rule"] for finding in report["findings"]]
     assert status == 0
+
+
+UNDEPLOYED = {"argocd/root-prod.yaml": textwrap.indent(ROOT["argocd/root-prod.yaml"], "# ")}
+ABOVE_LIMIT = format_pod("web", requests="memory: 2Gi", limits="memory: 1Gi")
+
+
+def test_an_app_that_is_commented_out_and_edited_has_a_new_error(history):
+    """The edit is not at the line of the error, which would be reported for that alone."""
+    history.commit(ROOTS | {"web/a.yaml": ABOVE_LIMIT})
+    edited = {"web/a.yaml": "# Applied by hand.\n" + ABOVE_LIMIT}
+    assert list_new_errors(history, UNDEPLOYED | edited) == ["QOS201"]
+
+
+@pytest.mark.parametrize(
+    ("charts", "errors"), [("[]", []), ("[{path: web, environments: {test: {}}}]", ["QOS201"])]
+)
+def test_a_chart_is_left_behind_only_if_it_is_not_configured(history, charts, errors):
+    chart = {
+        "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+        "web/templates/a.yaml": ABOVE_LIMIT,
+    }
+    history.commit(ROOTS).commit(chart, "web/a.yaml")
+    change = UNDEPLOYED | {CONFIG: f"{REMOTES}charts: {charts}"}
+    assert list_new_errors(history, change) == errors
+
+
+def test_a_second_root_makes_no_error_of_an_exact_copy_new(history):
+    history.commit(ROOTS | {"db/copy.yaml": REJECTED})
+    change = {"argocd/root-dev.yaml": app("root-dev", "dev"), "dev/a.yaml": sized_pod("a", "1Gi")}
+    assert list_new_errors(history, change) == []

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from qoslint.checks.quantities import tiny_memory
 from tests.scenarios.builders import make_limit_range
 from tests.scenarios.diff.builders import accept_findings, check
 
@@ -135,6 +136,57 @@ def test_leftover_entry_does_not_hide_the_next_break_of_a_chart(history):
 def test_leftover_entry_does_not_hide_a_setting_that_is_lost_again(history):
     accept_findings(history.commit(CHART | {VALUES: UNREAD})).commit({VALUES: "tag: '2'\n"})
     assert summarize(judge(history, {VALUES: UNREAD})) == [("QOS711", "error")]
+
+
+@pytest.mark.parametrize(
+    ("clusters", "findings"), [({"clusters": ["dev"]}, [("QOS701", "warning")]), ({}, [])]
+)
+def test_entry_for_every_cluster_may_be_in_use_in_another(history, clusters, findings):
+    field = "spec.containers[app].resources.requests.memory"
+    entry = {"object": "Pod shop/web", "rule": "QOS701", "field": field}
+    accept_findings(history.commit({"dev/web.yaml": pod()["web.yaml"], "prod/web.yaml": TINY}))
+    baseline = json.loads((history.root / BASELINE).read_text()) | {"findings": [entry | clusters]}
+    config = "clusters: [{name: dev, paths: [dev]}, {name: prod, paths: [prod]}]"
+    history.commit(
+        {BASELINE: json.dumps(baseline), ".qoslint.yaml": f"baseline: {BASELINE}\n{config}"}
+    )
+    assert summarize(judge(history, {"dev/web.yaml": TINY})) == findings
+
+
+def test_entry_is_no_leftover_if_its_rule_crashes_at_the_base(history, monkeypatch):
+    accept_findings(history.commit({"web.yaml": TINY + "  hostname: crash\n"}))
+    suggest = tiny_memory.suggest_amounts
+    crashes = []
+
+    def suggest_or_crash(declared, *arguments):
+        if "hostname" in declared.object.data["spec"]:
+            crashes.append(declared)
+            raise ValueError
+        return suggest(declared, *arguments)
+
+    monkeypatch.setattr(tiny_memory, "suggest_amounts", suggest_or_crash)
+
+    assert judge(history, {"web.yaml": TINY}) == []
+    assert crashes
+
+
+def test_advice_to_undo_a_move_stands_alone(history):
+    """With two components, the rule cannot suggest a key, but the base revision shows it."""
+    sized = "%s:\n  resources:\n    requests:\n      memory: 2Gi\n"
+    defaults = (sized % "api" + sized % "job").replace("2Gi", "1Gi")
+    chart = CHART | {"web/values.yaml": f"tag: '1'\n{defaults}"}
+    template = chart.pop("web/templates/pod.yaml")
+    for name in ("api", "job"):
+        text = template.replace("name: web", f"name: {name}")
+        chart[f"web/templates/{name}.yaml"] = text.replace(".resources", f".{name}.resources")
+    accept_findings(history.commit(chart | {VALUES: sized % "other"}))
+    history.commit({VALUES: sized % "api"})
+
+    [finding] = judge(history, {VALUES: sized % "other"})
+
+    assert (finding["rule"], finding["severity"]) == ("QOS711", "error")
+    assert finding["help"].startswith("Restore the key `api`")
+    assert RETURNED not in finding["help"]
 
 
 def test_entry_that_is_merged_first_lets_the_change_pass(history):

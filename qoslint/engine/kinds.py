@@ -3,6 +3,8 @@
 A check module defines exactly one of these functions. If the rule's page declares options, the
 function also takes `options: RuleOptions`. A run of a part of the project loads no more than its
 rules read according to this table, whether they are built in or come from a plugin.
+
+A built-in rule that also applies to volume claims defines `check_claim` as a second function.
 """
 
 from __future__ import annotations
@@ -103,6 +105,7 @@ def _has_prioritized_job(_: Config, summary: TargetSummary) -> bool:
 COVERAGE_CHECK = CheckKind(
     "check_coverage_loss", "CoverageLoss", subjects.collect_coverage_losses, requires=Input.CHANGE
 )
+CLAIM_CHECK = CheckKind("check_claim", "DeclaredClaim", subjects.collect_claims)
 # The subjects of these two depend on the results of all other rules, so they are collected later.
 # If their findings could be suppressed, a bad suppression could hide itself.
 SUPPRESSION_CHECK = CheckKind(

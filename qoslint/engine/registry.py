@@ -14,10 +14,11 @@ from qoslint.config.rules import RuleSettings, load_pages
 from qoslint.core.errors import PluginError, UsageError
 from qoslint.core.results.findings import Problem, Severity
 from qoslint.core.results.report import RuleInfo
-from qoslint.engine.kinds import CHECK_KINDS, CheckKind, Input
+from qoslint.engine.kinds import CHECK_KINDS, CLAIM_CHECK, CheckKind, Input
 
 _SENTENCE_END = re.compile(r"[.!?] (?=[A-Z])")
 
+_BUILTIN_CHECKS = "qoslint.checks."
 _CHANGE_CHECKS = "qoslint.checks.changes."
 _PRESET_LEVELS = {"default": 1, "pedantic": 2, "opt-in": 3}
 
@@ -49,6 +50,16 @@ class Rule:
         """The check with the options bound, imported on first use."""
         kind, function = import_check(self.page)
         return Check(kind, partial(function, options=self.options) if self.options else function)
+
+    @cached_property
+    def checks(self) -> tuple[Check, ...]:
+        """The check, and the one for volume claims if the rule has it."""
+        checks = [self.check]
+        if self.page.check.startswith(_BUILTIN_CHECKS):
+            module = importlib.import_module(self.page.check)
+            if function := getattr(module, CLAIM_CHECK.name, None):
+                checks.append(Check(CLAIM_CHECK, function))
+        return tuple(checks)
 
     def describe(self) -> RuleInfo:
         """Return the rule's metadata for reports."""

@@ -43,12 +43,14 @@ from qoslint.discovery.result import (
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.known_fields import DEPLOYER_SPECS
 from qoslint.k8s.admission.scope import ScopeObjectError
+from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.plugin.pods import PodView
 from qoslint.plugin.workloads import AdmittedWorkload, NamespaceView, ObjectView, WorkloadView
 from qoslint.source.document import Document, DocumentKey, InvalidDocument
 from qoslint.usage.sizing import MeasuredRequest
 
 if TYPE_CHECKING:
+    from qoslint.analysis.declared_claims import DeclaredClaim
     from qoslint.diff.coverage import CoverageLoss
     from qoslint.diff.impact import ChangeSet
     from qoslint.diff.records import LostSettings, RestoredValue, WorkloadChange
@@ -64,6 +66,8 @@ class AffectedObject(NamedTuple):
     evaluated: EvaluatedWorkload | None = None
     is_cluster: bool = False
     """Whether it is the whole cluster, which a finding lists as its place and not as an object."""
+    claim: DeclaredClaim | None = None
+    """The volume claim or the template, if the violation is about its size."""
 
 
 class CheckSubject(NamedTuple):
@@ -164,15 +168,49 @@ def collect_admitted(run: CheckInput) -> Iterator[CheckSubject]:
 
 def collect_objects(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield each object of any kind, for the clusters in which it is not context."""
+    for obj, affected in _iter_checked_objects(run, chain(*run.inventory.by_kind.values())):
+        yield CheckSubject(ObjectView(obj), affected)
+
+
+def _iter_checked_objects(
+    run: CheckInput, objects: Iterable[KubeObject]
+) -> Iterator[tuple[KubeObject, tuple[AffectedObject, ...]]]:
     context = {item.cluster.name: item.cluster.context_paths for item in run.whole_clusters}
-    for obj in chain(*run.inventory.by_kind.values()):
+    for obj in objects:
         affected = []
         for cluster in sorted(run.router.find_names(obj.route)):
             is_only_context = cluster in context and obj.is_under(context[cluster])
             if obj.route.listed.path or not is_only_context:
                 affected.append(AffectedObject(_label_object(obj), cluster))
         if affected and run.is_selected(obj.id):
-            yield CheckSubject(ObjectView(obj), tuple(affected))
+            yield obj, tuple(affected)
+
+
+def collect_claims(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield each PersistentVolumeClaim and each claim template, once for each cluster."""
+    written = run.inventory.by_kind.get(CLAIM_KIND, ())
+    owners = []
+    for item in run.clusters:
+        owners += [(owner, item.cluster) for owner in item.workloads if _may_have_claims(owner)]
+    if not (written or owners) or not run.whole_clusters:
+        return
+    from qoslint.analysis.declared_claims import iter_template_claims, read_written_claim
+
+    clusters = {item.cluster.name: item.cluster for item in run.whole_clusters}
+    for obj, in_clusters in _iter_checked_objects(run, written):
+        for affected in in_clusters:
+            cluster = clusters.get(affected.cluster)
+            claim = read_written_claim(obj, cluster, run.whole_clusters[0].cluster)
+            yield CheckSubject(claim, (affected._replace(claim=claim),))
+    for owner, cluster in owners:
+        for claim in iter_template_claims(owner, cluster):
+            yield CheckSubject(claim, (_build_affected_object(owner)._replace(claim=claim),))
+
+
+def _may_have_claims(evaluated: EvaluatedWorkload) -> bool:
+    workload = evaluated.workload
+    is_modeled = workload.built is not None and workload.built.claims is not None
+    return is_modeled or "volumeClaimTemplate" in workload.object.document.text
 
 
 def collect_declared_objects(run: CheckInput) -> Iterator[CheckSubject]:

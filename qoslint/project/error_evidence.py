@@ -5,14 +5,16 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Iterator, Mapping
 from functools import cache, cached_property
+from typing import TYPE_CHECKING
 
+from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.cluster.spec import build_kind_filter
 from qoslint.config.rule_pages import RuleTrait
 from qoslint.core.results.doubts import Doubt, DoubtKind, Doubts
-from qoslint.core.results.findings import FieldRef, Severity
+from qoslint.core.results.findings import FieldRef, Location, Severity
 from qoslint.core.results.verdicts import DeploymentStatus, Evidence, Fault, Loss
 from qoslint.core.serialization import compute_digest
-from qoslint.core.span import get_at_path
+from qoslint.core.span import LineIndex, get_at_path
 from qoslint.discovery.inference.deployment_status import DeploymentStatuses
 from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
@@ -22,6 +24,9 @@ from qoslint.project.state import ProjectState
 from qoslint.renderers.secrets import list_placeholder_names
 from qoslint.source.document import Document, InvalidDocument, Route
 from qoslint.source.files.paths import PathSet
+
+if TYPE_CHECKING:
+    from qoslint.analysis.declared_claims import DeclaredClaim
 
 _INVALID_OBJECT_RULES = ("QOS213", "QOS214")
 _TEMPLATE_DEFAULTS = Doubt(
@@ -55,7 +60,12 @@ class ErrorEvidence:
             evidence = self._drop_stated_version(document.evidence, get_route(document))
             return violation.with_evidence(evidence.add_doubts(*guesses))
         fault = Fault.INVALID_OBJECT if rule.page.code in _INVALID_OBJECT_RULES else Fault.RESOURCES
-        evidence = Evidence(fault, doubts=violation.doubts)
+        doubts = violation.doubts
+        if claim := violation.affected.claim:
+            # A size is a request, unless the chart leaves it to whoever installs the chart.
+            fault = Fault.INVALID_OBJECT if claim.may_lack_value else Fault.RESOURCES
+            doubts += self.list_claim_doubts(claim, violation.location)
+        evidence = Evidence(fault, doubts=doubts)
         if document is not None:
             is_only_input = self._inputs <= {_identify_input(*name_target(document))}
             evidence = evidence._replace(
@@ -65,6 +75,17 @@ class ErrorEvidence:
             if RuleTrait.ADMISSION in rule.page.traits:
                 evidence = evidence.add_doubts(*self._iter_doubts(document, violation.ref, fault))
         return violation.with_evidence(evidence)
+
+    def list_claim_doubts(self, claim: DeclaredClaim, location: Location) -> Doubts:
+        """Return the doubts about a size. No placeholder explains one that its line spells out."""
+        doubts = claim.doubts
+        if not (doubts and location.exact and claim.written_size is not None):
+            return doubts
+        text = self._state.read_text(location.file) or ""
+        line = LineIndex(text).line(location.span.start.line)
+        if has_placeholder(line):
+            return doubts
+        return tuple(doubt for doubt in doubts if doubt.kind is not DoubtKind.PLACEHOLDER)
 
     def collect_for_loss(self, violation: Violation, loss: Loss) -> Evidence:
         """Return the evidence for a setting that a change keeps from its container."""

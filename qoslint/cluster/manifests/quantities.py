@@ -62,6 +62,7 @@ class AuthoredQuantity:
     path: FieldPath
     resource: str
     value: object
+    is_claim_size: bool = False
 
     @property
     def quantity(self) -> Quantity | None:
@@ -85,7 +86,8 @@ class AuthoredQuantity:
     def is_bytes(self) -> bool:
         """Whether it is an amount of memory, disk or huge pages."""
         resource = self._base_resource
-        return resource in (MEMORY, EPHEMERAL_STORAGE) or is_hugepage(resource)
+        is_memory = resource == MEMORY or is_hugepage(resource)
+        return is_memory or resource == EPHEMERAL_STORAGE or self.is_claim_size
 
     @property
     def is_cpu(self) -> bool:

@@ -376,6 +376,8 @@ def _can_explain(doubt: Doubt, fault: Fault) -> bool:
         return fault is Fault.INVALID_OBJECT
     if doubt.kind is DoubtKind.UNREADABLE_VALUES:
         return fault is Fault.INVALID_OBJECT or doubt.may_set_amounts
+    if doubt.kind is DoubtKind.PLACEHOLDER and doubt.is_in_complaint:
+        return True  # A chart may compute the size of a claim from it.
     if doubt.kind is DoubtKind.PLACEHOLDER and fault is Fault.QUOTA:
         return True  # It may decide how many pods there are.
     # A placeholder that reaches a rejected field makes the pod unknown, so it never gets here.

@@ -38,7 +38,9 @@ kinds:
               volumeAttributesClassName: =spec.storage.pvcTemplate.volumeAttributesClassName
               resources:
                 requests:
-                  storage: =spec.storage.size or spec.storage.pvcTemplate.resources.requests.storage
+                  storage: >-
+                    =spec.storage.size if has(spec.storage.size) and spec.storage.size != ''
+                    else spec.storage.pvcTemplate.resources.requests.storage
           - $if: =has(spec.walStorage)
             claimName: =f'{metadata.name}-*-wal'
             spec:
@@ -46,7 +48,9 @@ kinds:
               volumeAttributesClassName: =spec.walStorage.pvcTemplate.volumeAttributesClassName
               resources:
                 requests:
-                  storage: =spec.walStorage.size or spec.walStorage.pvcTemplate.resources.requests.storage
+                  storage: >-
+                    =spec.walStorage.size if has(spec.walStorage.size) and spec.walStorage.size != ''
+                    else spec.walStorage.pvcTemplate.resources.requests.storage
         sizedBy:
           - containers: [plugin-barman-cloud]
             field: spec.instanceSidecarConfiguration.resources

@@ -48,6 +48,7 @@ from qoslint.k8s.api.validation.resources import (
     validate_container_resource_name,
     validate_resource_name,
 )
+from qoslint.k8s.api.validation.volume_claims import STORAGE
 
 LIMIT_TYPE_CONTAINER = "Container"
 LIMIT_TYPE_POD = "Pod"
@@ -511,6 +512,27 @@ def enforce_limit_ranges(
             elif item.type == LIMIT_TYPE_POD:
                 totals = totals or compute_limit_range_totals(pod, features)
                 yield from _ConstraintCheck(item, *totals, ("containers",), cause).iter_rejections()
+
+
+def enforce_claim_limit_ranges(
+    size: Quantity, limit_ranges: Sequence[LimitRange]
+) -> Iterator[tuple[AdmissionCause, Quantity]]:
+    """Yield the field and the amount of each bound on storage that a claim's request violates.
+
+    `PersistentVolumeClaimValidateLimitFunc` (v1.34), which ignores the limits of the claim.
+    """
+    for index, limit_range in enumerate(limit_ranges):
+        for item_index, item in enumerate(limit_range.limits):
+            if item.type != LIMIT_TYPE_PVC:
+                continue
+            for key, bound in (("min", item.min.get(STORAGE)), ("max", item.max.get(STORAGE))):
+                if bound is None:
+                    continue
+                request, _, enforced = _to_enforced_values(size, None, bound)
+                is_violated = request < enforced if key == "min" else request > enforced
+                if is_violated:
+                    path = "spec", "limits", item_index, key, STORAGE
+                    yield AdmissionCause(index, LIMIT_RANGE_KIND, path), bound
 
 
 def compute_limit_range_totals(pod: Pod, features: Features) -> tuple[ResourceList, ResourceList]:

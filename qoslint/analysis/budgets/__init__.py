@@ -1,5 +1,6 @@
 """Budgets: limits that several workloads share, such as the keys of a ResourceQuota.
 
 `loads` has the one sum and the searches, for any kind of budget. `pods`, `claims` and `objects`
-count what uses a budget, and `quotas` pairs those counts with each ResourceQuota.
+count what uses a budget, and `quotas` pairs those counts with each ResourceQuota. `room` and
+`balances` add what the views show.
 """

@@ -12,24 +12,45 @@ from dataclasses import dataclass
 from functools import cache, cached_property
 from itertools import chain
 from operator import attrgetter
+from typing import NamedTuple
 
-from qoslint.analysis.budgets.loads import Demand, Need, Omission
+from qoslint.analysis.budgets.loads import Demand, Need, Omission, Share
 from qoslint.analysis.budgets.pods import name_workload
-from qoslint.analysis.budgets.quotas import index_quotas, iter_quota_loads
+from qoslint.analysis.budgets.quotas import QuotaLoad, index_quotas, iter_quota_loads
 from qoslint.analysis.budgets.reach import QuotaReach
+from qoslint.analysis.budgets.room import (
+    Activity,
+    BlockedActivity,
+    KeyBalance,
+    iter_blocked_activities,
+)
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import FieldRef
 from qoslint.core.results.gaps import GapCause
+from qoslint.core.span import FieldPath
 from qoslint.discovery.targets import TargetStatus
 from qoslint.k8s.admission.object_counts import POD_KIND, GroupKind, find_counted_kind
-from qoslint.k8s.admission.volume_claims import CLAIM_KIND
+from qoslint.k8s.admission.resource_quotas import RESOURCE_QUOTA_KIND
 from qoslint.k8s.api.pod import ResourceList
 
 _MAX_LIMIT = 10**100
 """A higher limit refuses nothing, and its figures can have more digits than a quantity may."""
+_NO_DEMAND = Demand()
+
+
+class Neighbors(NamedTuple):
+    """What a quota's namespace has, besides the shares that are counted."""
+
+    has_workloads: bool
+    """Whether the quota reaches any workload. If not, its users may be in another repository."""
+    possible: frozenset[str]
+    """The workloads to which the quota only may apply."""
+    unrendered: frozenset[str]
+    """The targets that did not render, and may have users."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -37,14 +58,50 @@ class QuotaUse:
     """What some quotas count. Quotas with the same users share one instance."""
 
     demands: Mapping[GroupKind, Demand]
-    possible: frozenset[str]
-    """The workloads to which the quotas only may apply."""
-    unrendered: frozenset[str]
-    """The targets that did not render, and may have users."""
+    neighbors: Neighbors
 
     def get_demand(self, kind: GroupKind | None) -> Demand:
         """Return the demand of one kind of object, which is empty if no key counts that kind."""
-        return self.demands.get(kind, Demand()) if kind else Demand()
+        return self.demands.get(kind, _NO_DEMAND) if kind else _NO_DEMAND
+
+    def find_need(self, key: str) -> Need | None:
+        """Return the total for a key, or None if a total of 0 would wrongly read as free room."""
+        kind = find_counted_kind(key)
+        demand = self.get_demand(kind)
+        need = demand.get_need(key)
+        return need if need.minimum or kind in self._complete_kinds else None
+
+    def list_users(self, keys: Iterable[str]) -> list[Share]:
+        """Return the shares that state a usage of any of the keys."""
+        users = (self.get_demand(find_counted_kind(key)).list_users(key) for key in keys)
+        return list(dict.fromkeys(chain.from_iterable(users)))
+
+    @cached_property
+    def _complete_kinds(self) -> set[GroupKind]:
+        """The kinds of which nothing is left out that could use a further key."""
+        if self.neighbors.possible or self.neighbors.unrendered:
+            return set()
+        kinds = set()
+        for kind, demand in self.demands.items():
+            # Further nodes only multiply what a DaemonSet's counted pod uses.
+            is_whole = all(item.omission is Omission.NODES for item in demand.uncertainties)
+            if is_whole and (demand.shares or self.neighbors.has_workloads):
+                kinds.add(kind)
+        return kinds
+
+    @cached_property
+    def jobs(self) -> list[Share]:
+        """The pods that finish, and the hooks."""
+        pods = self.get_demand(POD_KIND)
+        return list(dict.fromkeys((*pods.finishing, *pods.recurring)))
+
+    @cached_property
+    def active_names(self) -> set[str]:
+        """The names of what is counted, and of the Jobs, CronJobs and hooks that run beside it."""
+        names = set()
+        for demand in self.demands.values():
+            names |= {share.name for share in (*demand.shares, *demand.jobs, *demand.recurring)}
+        return names
 
     @cached_property
     def objects(self) -> set[KubeObject]:
@@ -57,8 +114,8 @@ class QuotaUse:
         names: dict[str, set[str]] = defaultdict(set)
         for item in chain.from_iterable(demand.uncertainties for demand in self.demands.values()):
             names[item.omission].add(item.name)
-        names[Omission.POSSIBLE] |= self.possible
-        names[Omission.UNRENDERED] |= self.unrendered
+        names[Omission.POSSIBLE] |= self.neighbors.possible
+        names[Omission.UNRENDERED] |= self.neighbors.unrendered
         return {why: sorted(names[why]) for why in Omission if names[why]}
 
 
@@ -69,6 +126,7 @@ class QuotaBalance:
     cluster: Cluster
     object: KubeObject
     hard: ResourceList
+    loads: Sequence[QuotaLoad]
     use: QuotaUse
 
     @property
@@ -76,25 +134,83 @@ class QuotaBalance:
         """The display name, such as `ResourceQuota shop/budget`."""
         return f"ResourceQuota {self.cluster.qualified_name(self.object)}"
 
-    def get_needs_by_user(self, key: str) -> Mapping[str, Need]:
-        """Return the need of each workload or object for a key."""
-        return self.use.get_demand(find_counted_kind(key)).get_needs_by_user(key)
+    @property
+    def ref(self) -> FieldRef:
+        """The field that a report points at."""
+        return self.object.field_ref(("metadata", "name"))
+
+    def get_demand(self, key: str) -> Demand:
+        """Return the demand of the kind of object that a key counts."""
+        return self.use.get_demand(find_counted_kind(key))
+
+    def list_keys(self, kind: GroupKind) -> list[str]:
+        """Return the keys that count one kind of object."""
+        return [key for key in self.hard if find_counted_kind(key) == kind]
 
     @cached_property
-    def needs(self) -> Mapping[str, Need]:
-        """The total for each key whose usage is known."""
-        needs = {}
-        for key in self.hard:
-            demand = self.use.get_demand(find_counted_kind(key))
-            # Otherwise, 0 would read as free room.
-            if demand.get_need(key).minimum or (demand.shares and not self.use.omissions):
-                needs[key] = demand.get_need(key)
-        return needs
+    def keys(self) -> Mapping[str, KeyBalance]:
+        """The limit and the need of each key."""
+        return {key: KeyBalance(key, self.hard[key], self.use.find_need(key)) for key in self.hard}
+
+    @cached_property
+    def known_keys(self) -> Sequence[KeyBalance]:
+        """The keys whose usage is known, the fullest first."""
+        known = (item for item in self.keys.values() if item.need)
+        return sorted(known, key=attrgetter("fullness"), reverse=True)
+
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether any key is exceeded."""
+        return any(item.is_exceeded for item in self.known_keys)
+
+    @cached_property
+    def blocked(self) -> Sequence[BlockedActivity]:
+        """The rollouts, Jobs, CronJobs and hooks for which QOS803 finds no room."""
+        return [item for load in self.loads for item in iter_blocked_activities(load)]
+
+    @cached_property
+    def blocked_jobs(self) -> Mapping[Share, str]:
+        """For each of `QuotaUse.jobs` that has no room, a key that lacks it."""
+        runs = (item for item in self.blocked if item.activity is Activity.RUN)
+        # The share of a Job with several definitions can be a lower bound, and so another record.
+        keys = {(item.share.object, item.share.name): item.key for item in runs}
+        if not keys:
+            return {}
+        found = {share: keys.get((share.object, share.name)) for share in self.use.jobs}
+        return {share: key for share, key in found.items() if key}
 
     @property
     def is_idle(self) -> bool:
         """Whether nothing uses it, as in an environment that merely inherits a shared quota."""
-        return self.cluster.variant is not None and not (self.needs or self.use.omissions)
+        return self.cluster.variant is not None and not (self.known_keys or self.use.omissions)
+
+
+class UnreadableQuota(NamedTuple):
+    """A quota that has no balance, because it is invalid or has a placeholder."""
+
+    cluster: Cluster
+    object: KubeObject
+    fields: tuple[FieldPath, ...]
+    """The fields that are the reason."""
+    has_placeholder: bool
+
+    @property
+    def label(self) -> str:
+        """The display name, such as `ResourceQuota shop/budget`."""
+        return f"ResourceQuota {self.cluster.qualified_name(self.object)}"
+
+    @property
+    def ref(self) -> FieldRef:
+        """The field that a report points at."""
+        return self.object.field_ref(self.fields[0])
+
+
+def iter_unreadable_quotas(cluster: Cluster) -> Iterator[UnreadableQuota]:
+    """Yield the quotas of a cluster that `iter_balances` cannot."""
+    for item in cluster.find_invalid_objects():
+        if item.object.kind == RESOURCE_QUOTA_KIND:
+            fields = tuple(dict.fromkeys(error.path for error in item.errors))
+            yield UnreadableQuota(cluster, item.object, fields, item.unresolved)
 
 
 def iter_balances(
@@ -111,19 +227,18 @@ def iter_balances(
     failed = [i for i in cluster.inventory.targets if i.reason or (i.name, i.route) in broken]
 
     @cache
-    def get_use(
-        demands: tuple[tuple[GroupKind, Demand], ...], users: frozenset[str], lost: frozenset[str]
-    ) -> QuotaUse:
-        return QuotaUse(dict(demands), users, lost)
+    def get_use(demands: tuple[tuple[GroupKind, Demand], ...], neighbors: Neighbors) -> QuotaUse:
+        return QuotaUse(dict(demands), neighbors)
 
     for namespace in sorted(namespaces):
         for obj, quota in quotas[namespace].items():
-            demands = {load.kind: load.demand for load in loads.get(obj, ())}
-            counts_workloads = POD_KIND in demands or CLAIM_KIND in demands
-            users = possible.name_users(obj, namespace) if counts_workloads else frozenset()
+            own_loads = loads.get(obj, [])
+            has_workloads, users = possible.find_users(obj, namespace)
             lost = frozenset(i.name for i in failed if _may_lack_users(i, obj, cluster))
+            neighbors = Neighbors(has_workloads, users if own_loads else frozenset(), lost)
+            use = get_use(tuple((load.kind, load.demand) for load in own_loads), neighbors)
             hard = ResourceList(item for item in quota.hard.items() if item[1].nanos < _MAX_LIMIT)
-            yield QuotaBalance(cluster, obj, hard, get_use(tuple(demands.items()), users, lost))
+            yield QuotaBalance(cluster, obj, hard, own_loads, use)
 
 
 def _may_lack_users(target: TargetStatus, quota: KubeObject, cluster: Cluster) -> bool:
@@ -151,15 +266,15 @@ class _PossibleUsers:
         self._get_possible = cache(self._index_possible)
         self._known: dict[Hashable, tuple[set[str], frozenset[str]]] = {}
 
-    def name_users(self, quota: KubeObject, namespace: str) -> frozenset[str]:
-        """Name those workloads, except the ones that the quota certainly reaches."""
+    def find_users(self, quota: KubeObject, namespace: str) -> tuple[bool, frozenset[str]]:
+        """Return whether the quota certainly reaches a workload, and the names of the others."""
         reach = self._get_reach(namespace)
         identity = namespace, reach.identify_users(quota)
         if identity not in self._known:
             known = set(map(name_workload, reach.list_users(quota)))
             self._known[identity] = known, frozenset(self._iter_unlimited(namespace, known))
         known, unlimited = self._known[identity]
-        return unlimited | (self._get_possible(namespace).get(quota, set()) - known)
+        return bool(known), unlimited | (self._get_possible(namespace).get(quota, set()) - known)
 
     def _index_reach(self, namespace: str) -> QuotaReach[EvaluatedWorkload]:
         workloads = self._own.get(namespace, ())

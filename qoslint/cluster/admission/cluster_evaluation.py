@@ -229,25 +229,44 @@ def _require_one_name(
         )
 
 
+def has_workload(
+    name: str, clusters: Iterable[EvaluatedCluster], namespace: str | None = None
+) -> bool:
+    """Return whether a name matches any workload, as `find_workload` reads names."""
+    return bool(_filter_by_name(name, _list_workloads(clusters, namespace)))
+
+
 def _match_workloads(
     name: str, clusters: Iterable[EvaluatedCluster], namespace: str | None
 ) -> tuple[tuple[EvaluatedWorkload, EvaluatedCluster], ...]:
-    workloads = [
-        (workload, cluster)
-        for cluster in clusters
-        for workload in cluster.workloads
-        if namespace in (None, workload.namespace)
-    ]
-    matches = [
-        (workload, cluster) for workload, cluster in workloads if _matches_name(name, workload)
-    ]
-    matches = matches or _match_pod_name(name, workloads)
+    workloads = _list_workloads(clusters, namespace)
+    matches = _filter_by_name(name, workloads)
     if not matches:
         raise UnknownWorkloadError(
             f"unknown workload {name!r}",
             _suggest_workload(name, [workload for workload, _ in workloads]),
         )
     return tuple(matches)
+
+
+def _list_workloads(
+    clusters: Iterable[EvaluatedCluster], namespace: str | None
+) -> list[tuple[EvaluatedWorkload, EvaluatedCluster]]:
+    return [
+        (workload, cluster)
+        for cluster in clusters
+        for workload in cluster.workloads
+        if namespace in (None, workload.namespace)
+    ]
+
+
+def _filter_by_name(
+    name: str, workloads: list[tuple[EvaluatedWorkload, EvaluatedCluster]]
+) -> list[tuple[EvaluatedWorkload, EvaluatedCluster]]:
+    matches = [
+        (workload, cluster) for workload, cluster in workloads if _matches_name(name, workload)
+    ]
+    return matches or _match_pod_name(name, workloads)
 
 
 def _match_pod_name(

@@ -76,7 +76,7 @@ class QuotaKeyJson(TypedDict):
     key: str
     hard: str
     needed: NotRequired[str]
-    """The minimum for all replicas or claims."""
+    """The minimum for all replicas, claims or objects."""
     left: NotRequired[str]
     """Negative if the quota is exceeded."""
     rollout: NotRequired[str]
@@ -91,6 +91,7 @@ class QuotaShareJson(TypedDict):
     quota: str
     needed: str
     total: QuotaKeyJson
+    summary: str
 
 
 def serialize_quantities(resources: ResourceList | None) -> QuantitiesJson:

@@ -1,0 +1,78 @@
+"""A need beside its limit in words, for any kind of budget."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from qoslint.analysis.budgets.amounts import format_limit, format_total
+from qoslint.analysis.budgets.room import KeyBalance
+from qoslint.reports.common.console import Cell, styled
+
+FIGURE_HEADERS = ("NEEDED", "HARD", "LEFT")
+EXTRA_HEADERS = ("ROLLOUT", "AUTOSCALERS")
+LEGEND = (
+    "NEEDED is a minimum. What is not in the checked files may use more, so less may be left. "
+    "ROLLOUT is what the largest rollout needs in addition, and AUTOSCALERS is what they add "
+    "together at their maximum."
+)
+
+
+def describe_need(balance: KeyBalance) -> str:
+    """Return the need and the limit, such as `5Gi of 8Gi`."""
+    needed = format_total(balance.needed, balance.key) if balance.need else "an unknown part"
+    return f"{needed} of {format_limit(balance.limit, balance.key)}"
+
+
+def describe_room(balance: KeyBalance) -> str:
+    """Return `at most 3Gi left` or `1Gi over`."""
+    amount = format_total(abs(balance.left), balance.key)
+    return f"{amount} over" if balance.is_exceeded else f"at most {amount} left"
+
+
+def describe_change(old: KeyBalance | None, new: KeyBalance | None) -> str:
+    """Say how a key changes, such as `5Gi of 8Gi → 7Gi of 8Gi, at most 1Gi left`."""
+    if new is None:
+        return "the limit is removed"
+    if not new.need and not (old and old.need):
+        change = "there is a new limit of"
+        if old:
+            change = f"the limit changes from {format_limit(old.limit, old.key)} to"
+        return f"{change} {format_limit(new.limit, new.key)}, and its usage is unknown"
+    text = describe_need(new)
+    if old is None:
+        text = f"the limit is new, {text}"
+    elif describe_need(old) != text:
+        text = f"{describe_need(old)} → {text}"
+    if not new.need:
+        return text
+    text += f", {describe_room(new)}"
+    before, after = old.need.autoscalers if old and old.need else 0, new.need.autoscalers
+    if old and before != after:
+        growth = f"{format_total(before, new.key)} → {format_total(after, new.key)}"
+        text += f"; autoscalers can add {growth}"
+    return text
+
+
+def format_figures(balance: KeyBalance) -> Iterator[Cell]:
+    """Yield the cells under `FIGURE_HEADERS`, for a key whose usage is known."""
+    key, limit = balance.key, balance.limit
+    percentage = f" ({100 * balance.needed // limit.nanos}%)" if limit.nanos else ""
+    yield f"{format_total(balance.needed, key)}{percentage}"
+    yield format_limit(limit, key)
+    if balance.is_exceeded:
+        yield styled(describe_room(balance), "error")
+    else:
+        yield format_total(balance.left, key)
+
+
+def format_extras(balance: KeyBalance) -> Iterator[Cell]:
+    """Yield the cells under `EXTRA_HEADERS`. What does not fit is marked."""
+    assert balance.need is not None
+    for extra in (balance.need.rollout, balance.need.autoscalers):
+        amount = f"+{format_total(extra, balance.key)}"
+        if not extra:
+            yield "-"
+        elif extra > balance.left:
+            yield styled(f"{amount} (no room)", "warning")
+        else:
+            yield amount

@@ -18,6 +18,7 @@ from typing import NamedTuple
 
 from qoslint.analysis.budgets.loads import (
     Demand,
+    Fact,
     ObjectShare,
     Omission,
     Uncertainty,
@@ -106,7 +107,7 @@ class NamespaceClaims:
         for user in self._reach.list_users(obj):
             if isinstance(user, _HiddenClaims):
                 name = name_workload(user.evaluated)
-                uncertainties.add(Uncertainty(name, name, Omission.CLAIMS, "share"))
+                uncertainties.add(Uncertainty(name, name, Omission.CLAIMS, Fact.SHARE))
             elif not user.is_written or is_with_users(
                 user.share.object, obj, self._targets, cluster
             ):
@@ -115,9 +116,8 @@ class NamespaceClaims:
         for identity, reached in group_by(definitions, attrgetter("share.identity")).items():
             beside = (i for i in reached if is_in_namespace_of(obj, i.share.object, cluster))
             certain = [i for i in beside if i.is_applied and identity not in self._optional]
-            classes = (
-                get_str(i.data, "spec", "volumeAttributesClassName") for i in certain or reached
-            )
+            relevant = certain or reached
+            classes = (get_str(i.data, "spec", "volumeAttributesClassName") for i in relevant)
             if not all(quota_matches_claim(quota, name, cluster.features) for name in classes):
                 continue
             if certain:
@@ -125,8 +125,8 @@ class NamespaceClaims:
                 shares.append(find_lower_bound(copies, copies[0].usage))
                 keys = {key for share in copies for key in share.usage}
                 uncertainties.update(iter_copy_uncertainties(copies, keys, Omission.CLAIMS))
-            for item in certain or reached:
-                facts = _list_unknown_facts(item, quota) if certain else ["share"]
+            for item in relevant:
+                facts = _list_unknown_facts(item, quota) if certain else [Fact.SHARE]
                 name = item.share.name
                 uncertainties.update(Uncertainty(identity, name, Omission.CLAIMS, i) for i in facts)
         return Demand(shares, frozenset(uncertainties))
@@ -144,14 +144,14 @@ def _get_size(share: ObjectShare) -> int:
     return share.usage[_STORAGE].nanos
 
 
-def _list_unknown_facts(item: _Definition, quota: ResourceQuota) -> list[str]:
+def _list_unknown_facts(item: _Definition, quota: ResourceQuota) -> list[Fact]:
     # A claim without a class gets the cluster's default, but one with an empty class does not.
     storage_class = _read_class(item.data)
     has_known_class = storage_class is not None and not has_placeholder(storage_class)
     is_known = {
-        "count": item.has_known_count,
-        "size": _get_size(item.share) > 0,
-        "class": has_known_class or not _limits_classes(quota),
+        Fact.COUNT: item.has_known_count,
+        Fact.SIZE: _get_size(item.share) > 0,
+        Fact.KEYS: has_known_class or not _limits_classes(quota),
     }
     return [fact for fact in is_known if not is_known[fact]]
 
@@ -193,9 +193,8 @@ def _index_ordinals(names: Iterable[str]) -> Mapping[str, set[int]]:
     ordinals = defaultdict(set)
     for name in names:
         for match in _ORDINAL.finditer(name):
-            ordinals[f"{name[: match.start()]}{ANY_ORDINAL}{name[match.end() :]}"].add(
-                int(match[0])
-            )
+            pattern = f"{name[: match.start()]}{ANY_ORDINAL}{name[match.end() :]}"
+            ordinals[pattern].add(int(match[0]))
     return ordinals
 
 

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import StrEnum, auto
 from functools import cached_property
 from operator import attrgetter
@@ -85,14 +85,33 @@ class Omission(StrEnum):
     ADDITIONS = auto()
 
 
-class Uncertainty(NamedTuple):
-    """One fact that is unknown about a share. The share itself is absent if it is not counted."""
+class Fact(StrEnum):
+    """What can be unknown about a share."""
+
+    SHARE = auto()
+    """Everything, so it is not counted."""
+    COUNT = auto()
+    MAXIMUM = auto()
+    """How far its number can rise, as with an autoscaler or on further nodes."""
+    SIZE = auto()
+    KEYS = auto()
+    """Which further keys it uses, as for a claim without a storage class."""
+    COPY = auto()
+    """Which of its definitions is applied."""
+
+
+@dataclass(frozen=True, slots=True)
+class Uncertainty:
+    """One fact that is unknown about a share. If a later revision lacks it, it became known."""
 
     identity: Hashable
     name: str
     omission: Omission
-    fact: Hashable
-    """What is unknown, such as "size". If a later revision lacks it, the share became known."""
+    fact: Fact
+    number: int = 0
+    """For `Fact.COPY`, which of the further sizes this stands for."""
+    copies: Sequence[Share] = field(default=(), compare=False)
+    """For `Fact.COPY`, all the definitions."""
 
 
 class Need(NamedTuple):
@@ -307,22 +326,6 @@ class Load:
         return {key: limits[key].nanos - self.demand.get_need(key).minimum for key in limits}
 
 
-def keep_base_figures(head: Demand, base: Demand, unread: Iterable[Hashable] = ()) -> list[Share]:
-    """Return the shares of a change, but as the base counts those that only became known.
-
-    Such a share may have been as large before, so the difference proves no growth. `unread` has the
-    identities of further such shares.
-    """
-    known = {item.identity for item in base.uncertainties - head.uncertainties}.union(unread)
-    former, shares = _index_shares(base.shares), []
-    for share in head.shares:
-        if known.isdisjoint((share.identity, share.name)):
-            shares.append(share)
-        elif old := former.get(share.identity):
-            shares.append(replace(share, usage=old.usage, count=old.count))
-    return shares
-
-
 def find_lower_bound(shares: Sequence[_Share], keys: Iterable[str]) -> _Share:
     """Return the share with the fewest pods or objects, each with the least of each key."""
     usage = {}
@@ -338,7 +341,7 @@ def iter_copy_uncertainties(
     """Yield an uncertainty for each further size that the definitions of one share have."""
     sizes = {tuple(share.compute_usage(key) for key in keys) for share in copies}
     for number in range(1, len(sizes)):
-        yield Uncertainty(copies[0].identity, copies[0].name, omission, ("copy", number))
+        yield Uncertainty(copies[0].identity, copies[0].name, omission, Fact.COPY, number, copies)
 
 
 def _sum_usage(shares: Iterable[Share], key: str) -> int:

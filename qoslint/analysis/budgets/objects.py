@@ -6,30 +6,31 @@ as the Secret of a Helm release or the ReplicaSets of a Deployment.
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from functools import cached_property
 from operator import attrgetter
 
 from qoslint.analysis.budgets.loads import (
     Demand,
+    Fact,
     ObjectShare,
     Omission,
     Uncertainty,
     find_lower_bound,
     iter_copy_uncertainties,
 )
+from qoslint.analysis.budgets.namesakes import find_optional_names, find_repeated_names
 from qoslint.analysis.budgets.reach import QuotaReach, is_in_namespace_of
-from qoslint.cluster.admission.definitions import group_definitions
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.manifests.objects import KubeObject, TargetKey
+from qoslint.cluster.manifests.objects import LOCAL_CONFIG, KubeObject, TargetKey
 from qoslint.cluster.manifests.placeholders import find_placeholders
 from qoslint.cluster.manifests.workloads import is_hook_object
-from qoslint.core.fields import get_field
+from qoslint.core.fields import get_field, get_str
 from qoslint.core.grouping import group_by
 from qoslint.k8s.admission.object_counts import SERVICE_KIND, compute_object_usage
 from qoslint.source.files.paths import iter_parents
+from qoslint.source.path_roles import find_example_name
 
 
 class WrittenObjects:
@@ -49,21 +50,25 @@ class WrittenObjects:
         """Return the demand on a quota without scopes. A quota with any scope counts no object."""
         cluster, shares, uncertainties = self._cluster, [], set[Uncertainty]()
         reached = (obj for obj in self.reach.list_users(quota) if self._comes_with(obj, quota))
-        lasting = (obj for obj in reached if obj.metadata.get("name") and not is_hook_object(obj))
+        named = (obj for obj in reached if get_str(obj.metadata, "name"))
+        lasting = [obj for obj in named if not is_hook_object(obj)]
+        doubtful = self._optional_names | find_repeated_names(lasting)
         for name, definitions in group_by(lasting, attrgetter("name")).items():
             copies = [
                 _build_share(obj, cluster)
                 for obj in definitions
-                if is_applied(obj, cluster) and is_in_namespace_of(quota, obj, cluster)
+                if is_applied(obj, cluster)
+                and is_in_namespace_of(quota, obj, cluster)
+                and not _is_sample(obj)
             ]
             shown = f"{definitions[0].kind} {name}"
-            if not copies or name in self._optional_names:
-                uncertainties.add(Uncertainty(name, shown, Omission.OBJECTS, "share"))
+            if not copies or name in doubtful:
+                uncertainties.add(Uncertainty(name, shown, Omission.OBJECTS, Fact.SHARE))
                 continue
             shares.append(find_lower_bound(copies, copies[0].usage))
             uncertainties.update(iter_copy_uncertainties(copies, copies[0].usage, Omission.OBJECTS))
             if any(map(_has_unknown_usage, definitions)):
-                uncertainties.add(Uncertainty(name, shown, Omission.OBJECTS, "size"))
+                uncertainties.add(Uncertainty(name, shown, Omission.OBJECTS, Fact.SIZE))
         return Demand(shares, frozenset(uncertainties))
 
     def _comes_with(self, obj: KubeObject, quota: KubeObject) -> bool:
@@ -75,20 +80,14 @@ class WrittenObjects:
 
     @cached_property
     def _optional_names(self) -> set[str]:
-        """The names that only some of the targets have that define one workload.
+        return find_optional_names(self._objects, self._workloads)
 
-        Only one of those targets may be applied, and each gives a generated ConfigMap another name.
-        """
-        by_target: dict[TargetKey, set[str]] = defaultdict(set)
-        for obj in self._objects:
-            by_target[obj.target].add(obj.name)
-        optional: set[str] = set()
-        for definitions in group_definitions(self._workloads).values():
-            targets = {item.workload.object.target for item in definitions}
-            if len(targets) > 1:
-                names = [by_target[target] for target in targets]
-                optional |= set.union(*names) - set.intersection(*names)
-        return optional
+
+def _is_sample(obj: KubeObject) -> bool:
+    """Return whether a file such as `secret.example.yaml` is only there to be copied or read."""
+    if obj.is_rendered:
+        return False
+    return bool(find_example_name(obj.file)) or LOCAL_CONFIG in obj.annotations
 
 
 def _build_share(obj: KubeObject, cluster: Cluster) -> ObjectShare:

@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from qoslint.analysis.budgets.loads import (
     Demand,
+    Fact,
     Omission,
     PodShare,
     Uncertainty,
@@ -58,12 +59,8 @@ def build_pod_shares(
         usage = measure(pod, evaluation.features)
         for evaluated in workloads:
             obj = evaluated.workload.object
-            is_resized = (
-                evaluated.namespace,
-                obj.kind,
-                obj.name,
-            ) in cluster.cluster.vertical_scalers
-            if evaluated.scaled or not is_resized:
+            target = evaluated.namespace, obj.kind, obj.name
+            if evaluated.scaled or target not in cluster.cluster.vertical_scalers:
                 shares[evaluated] = _build_share(evaluated, usage, cluster)
     return shares
 
@@ -172,26 +169,26 @@ def _iter_unknown_facts(
     share: PodShare | Omission | None,
     is_in_sum: bool,
     cluster: EvaluatedCluster,
-) -> Iterator[tuple[Omission, str]]:
+) -> Iterator[tuple[Omission, Fact]]:
     """Yield each reason why a workload may need more than is counted."""
     if share is None:
         return
     if isinstance(share, Omission):
-        yield share, "share"
+        yield share, Fact.SHARE
         return
     if not is_in_sum and not has_finishing_pods(evaluated):
-        yield Omission.ADDITIONS if is_counted(evaluated) else Omission.UNKNOWN, "share"
+        yield Omission.ADDITIONS if is_counted(evaluated) else Omission.UNKNOWN, Fact.SHARE
         return
     if evaluated.workload.object.kind == DAEMON_SET:
-        yield Omission.NODES, "further nodes"
+        yield Omission.NODES, Fact.MAXIMUM
         if not cluster.kubelets or any(item.node.count is None for item in cluster.kubelets):
-            yield Omission.NODES, "count"
+            yield Omission.NODES, Fact.COUNT
     elif evaluated.workload.replicas is None or any(map(_has_unknown_minimum, evaluated.scalers)):
-        yield Omission.UNKNOWN, "count"
-    elif any(scaler.max_replicas is None for scaler in evaluated.scalers):
-        yield Omission.UNKNOWN, "maximum"
-    elif evaluated.has_unknown_amounts or evaluated.scaled:
-        yield Omission.ADDITIONS, "size"
+        yield Omission.UNKNOWN, Fact.COUNT
+    if any(scaler.max_replicas is None for scaler in evaluated.scalers):
+        yield Omission.UNKNOWN, Fact.MAXIMUM
+    if evaluated.has_unknown_amounts or evaluated.scaled:
+        yield Omission.ADDITIONS, Fact.SIZE
 
 
 def _has_unknown_minimum(scaler: HorizontalAutoscaler) -> bool:

@@ -19,7 +19,7 @@ from collections.abc import Mapping
 from functools import cache, lru_cache
 from typing import NamedTuple
 
-from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.objects import LOCAL_CONFIG, KubeObject
 from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.core.errors import correct_typo
 from qoslint.core.fields import as_mapping, iter_strings
@@ -103,7 +103,7 @@ def has_unserved_type(obj: KubeObject, *, has_pod_template: bool = False) -> boo
     written = ApiType(obj.api_version, obj.kind)
     if not _is_unserved(written, has_pod_template=has_pod_template):
         return False
-    return "config.kubernetes.io/local-config" not in obj.annotations
+    return LOCAL_CONFIG not in obj.annotations
 
 
 @lru_cache(maxsize=1024)

@@ -30,6 +30,7 @@ kinds:
               resources: =store.spec.instanceSidecarConfiguration.resources
           containers:
             - {name: postgres, resources: =spec.resources}
+        # Without resizeInUseVolumes, the existing claims keep a size that Git does not show.
         volumeClaimTemplates:
           - $if: =has(spec.storage)
             claimName: =f'{metadata.name}-*'
@@ -39,7 +40,8 @@ kinds:
               resources:
                 requests:
                   storage: >-
-                    =spec.storage.size if has(spec.storage.size) and spec.storage.size != ''
+                    =None if spec.storage.resizeInUseVolumes == False
+                    else spec.storage.size if has(spec.storage.size) and spec.storage.size != ''
                     else spec.storage.pvcTemplate.resources.requests.storage
           - $if: =has(spec.walStorage)
             claimName: =f'{metadata.name}-*-wal'
@@ -49,7 +51,8 @@ kinds:
               resources:
                 requests:
                   storage: >-
-                    =spec.walStorage.size if has(spec.walStorage.size) and spec.walStorage.size != ''
+                    =None if spec.walStorage.resizeInUseVolumes == False
+                    else spec.walStorage.size if has(spec.walStorage.size) and spec.walStorage.size != ''
                     else spec.walStorage.pvcTemplate.resources.requests.storage
         sizedBy:
           - containers: [plugin-barman-cloud]

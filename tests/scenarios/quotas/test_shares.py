@@ -2,6 +2,7 @@
 
 import pytest
 
+from qoslint.cluster.manifests.objects import LOCAL_CONFIG
 from tests.builders import build_object, build_workload
 from tests.scenarios.diff.builders import check
 from tests.scenarios.quotas.builders import (
@@ -95,6 +96,8 @@ def test_services_count_by_their_type(history, service, balancers, ports):
         pytest.param(build_object("Secret", "a"), id="copy"),
         pytest.param(annotate(build_object("Secret", "b"), "helm.sh/hook", "test"), id="hook"),
         pytest.param(build_object("Secret", "b", "mail"), id="other namespace"),
+        pytest.param(build_object("Secret", "${NAME}"), id="template of the same"),
+        pytest.param(annotate(build_object("Secret", "b"), LOCAL_CONFIG, "true"), id="local"),
         pytest.param(build_object("Secret", "b", None), id="no namespace"),
         pytest.param(build_object("Secret", "b", api_version="example.org/v1"), id="other group"),
         pytest.param(
@@ -115,11 +118,48 @@ def test_jobs_and_scoped_quotas_count_no_objects(history):
     assert list_findings(history) == []
 
 
-def test_objects_of_two_copies_of_an_application_are_not_added_up(history):
+@pytest.mark.parametrize("path", ["{}/all.yaml", "web/{}.yaml"])
+def test_objects_of_two_copies_of_an_application_are_not_added_up(history, path):
     files = {"quota.yaml": dump(build_quota({"configmaps": 1}))}
-    for name in ("source", "rendered"):
-        files[f"{name}/all.yaml"] = dump(build_app("web"), build_object("ConfigMap", f"web-{name}"))
+    for name in ("blue", "green"):
+        files[path.format(name)] = dump(build_app("web"), build_object("ConfigMap", f"web-{name}"))
     assert list_findings(history.commit(files)) == []
+
+
+@pytest.mark.parametrize(
+    ("file", "name", "needed"),
+    [("b.example.yaml", "b", "1"), ("b.yaml", "b-${ENV}", "2"), ("b.yaml", "a-${ENV}", "1")],
+)
+def test_a_sample_or_a_template_of_a_written_object_does_not_count(history, file, name, needed):
+    files = write(build_quota({"secrets": 5}), build_object("Secret", "a-prod"))
+    history.commit(files | {file: dump(build_object("Secret", name))})
+    assert read_needs(history) == {"secrets": needed}
+
+
+GENERATOR = {
+    "web/kustomization.yaml": "namespace: shop\nconfigMapGenerator: [{name: web, literals: [a=b]}]"
+}
+CHART = {
+    "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+    "web/templates/a.yaml": dump(build_object("ConfigMap", "NAME-settings")).replace(
+        "NAME", "{{ .Release.Name }}"
+    ),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("source", "written", "needed"),
+    [
+        (GENERATOR, "web-6gtghh96k8", "1"),
+        (GENERATOR, "web-settings", "2"),
+        (CHART, "prod-settings", "1"),
+        (CHART, "web-6gtghh96k8", "2"),
+    ],
+)
+def test_a_rendered_copy_under_another_name_counts_once(history, source, written, needed):
+    files = write(build_quota({"configmaps": 5}), build_object("ConfigMap", written))
+    assert read_needs(history.commit(files | source)) == {"configmaps": needed}
 
 
 A, B, C = (build_service(name) for name in "abc")
@@ -268,6 +308,15 @@ UNKNOWN_PODS, SMALL_PODS, LARGE_PODS = (
             "warning",
             id="count written out",
         ),
+        pytest.param(
+            [build_store("db", "${COUNT}", "${SIZE}")],
+            [build_store("db", 2, "4Gi")],
+            "warning",
+            id="count and size written out",
+        ),
+        pytest.param(
+            [SMALL_CLAIM, build_claim("a", "2Gi")], [LARGE_CLAIM], "error", id="above every copy"
+        ),
     ],
 )
 def test_a_claim_that_only_became_known_blocks_nothing(history, before, after, expected):
@@ -280,6 +329,18 @@ def test_a_claim_that_only_became_known_blocks_nothing(history, before, after, e
         pytest.param([UNKNOWN_PODS], [LARGE_PODS], "warning", id="size written out"),
         pytest.param([SMALL_PODS, LARGE_PODS], [LARGE_PODS], "warning", id="copy removed"),
         pytest.param([SMALL_PODS], [LARGE_PODS], "error", id="enlarged"),
+        pytest.param(
+            [SMALL_PODS, build_store("web", 2, "1Gi")],
+            [build_store("web", 6, "1Gi")],
+            "error",
+            id="above every copy",
+        ),
+        pytest.param(
+            [build_app("web"), build_autoscaler("web", 1, "${MAX}")],
+            [build_app("web"), build_autoscaler("web", 8, 9)],
+            "error",
+            id="minimum raised and maximum written out",
+        ),
         pytest.param(
             [UNKNOWN_PODS],
             [UNKNOWN_PODS, build_store("new", 3, "1Gi")],
@@ -302,6 +363,28 @@ def test_a_claim_that_only_became_known_blocks_nothing(history, before, after, e
 )
 def test_pods_that_only_became_known_block_nothing(history, before, after, expected):
     assert judge(history, [ROOM, RUNNING, *before], [ROOM, RUNNING, *after]) == [expected]
+
+
+def test_writing_out_a_size_does_not_excuse_more_claims(history):
+    quota = build_quota({CLAIMS: 3})
+    before, after = build_store("db", 2, "${SIZE}"), build_store("db", 9, "1Gi")
+    assert judge(history, [quota, before], [quota, after]) == ["error"]
+
+
+@pytest.mark.parametrize(("size", "expected"), [("10Gi", "warning"), ("30Gi", "error")])
+def test_naming_a_class_excuses_only_the_keys_of_that_class(history, size, expected):
+    quota = build_quota({STORAGE: "20Gi", f"fast.storageclass.storage.k8s.io/{STORAGE}": "5Gi"})
+    before, after = build_claim("a", "10Gi"), build_claim("a", size, storageClassName="fast")
+    assert judge(history, [quota, before], [quota, after]) == [expected]
+
+
+@pytest.mark.parametrize(("resizes", "expected"), [(True, ["error"]), (False, [])])
+def test_postgres_blocks_only_if_it_resizes_its_claims(history, resizes, expected):
+    before, after = (
+        build_postgres(storage={"size": size, "resizeInUseVolumes": resizes})
+        for size in ("3Gi", "4Gi")
+    )
+    assert judge(history, [DISK, before], [DISK, after]) == expected
 
 
 @pytest.mark.parametrize(

@@ -113,6 +113,7 @@ def describe_scheduling(pod: PodExplanation, evaluation: EvaluationJson) -> Iter
         text += f", including overhead of {format_amounts(evaluation['overhead'])}"
     if pod["totalRequests"] and (pod["minReplicas"] or 0) > 1:
         text += f"; {format_exact_amounts(pod['totalRequests'])} for {pod['minReplicas']} pods"
+        text += "" if pod["minReplicas"] == pod["replicas"] else ", the autoscaler's minimum"
     yield f"{text}."
     if evaluation["critical"]:
         yield "  The pod is critical, so the kubelet never evicts it."

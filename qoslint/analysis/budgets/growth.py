@@ -1,0 +1,63 @@
+"""The part of a demand that a change proves, without what it only makes known.
+
+    base   db 2 x ${SIZE}     counted as 2 claims of 0
+    head   db 5 x 10Gi        judged as 5 claims of 0
+
+The claims may have been as large before, so their size proves no growth. Their number does.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Container, Hashable, Sequence
+from dataclasses import replace
+from operator import attrgetter
+
+from qoslint.analysis.budgets.loads import Demand, Fact, Omission, Share, Uncertainty
+from qoslint.core.grouping import group_by
+from qoslint.k8s.api.pod import ResourceList
+from qoslint.k8s.api.quantity import Quantity, QuantityFormat, quantity_from_nanos
+
+
+def keep_base_figures(head: Demand, base: Demand, unread: Container[Hashable]) -> Demand:
+    """Return the demand of a change, but with the base's figure for each fact that became known.
+
+    `unread` has the identities of the shares about which the base shows nothing.
+    """
+    resolved = group_by(base.uncertainties - head.uncertainties, attrgetter("identity"))
+    former = {share.identity: share for share in base.shares}
+    shares = []
+    for share in head.shares:
+        # Where a workload hides its claims, only the name of the workload identifies them.
+        known = [*resolved.get(share.identity, ()), *resolved.get(share.name, ())]
+        if share.identity in unread:
+            known.append(Uncertainty(share.identity, share.name, Omission.UNRENDERED, Fact.SHARE))
+        if not known:
+            shares.append(share)
+        elif old := former.get(share.identity):
+            totals = ((key, _compute_proven(share, old, known, key)) for key in share.usage)
+            usage = ResourceList((key, _to_quantity(total)) for key, total in totals)
+            shares.append(replace(share, usage=usage, count=1, max_count=1))
+    return Demand(shares)
+
+
+def _compute_proven(share: Share, old: Share, known: Sequence[Uncertainty], key: str) -> int:
+    """Return what all pods or objects of a share count toward a key."""
+    facts = {item.fact for item in known}
+    count, size = share.count, share.compute_usage(key, 1)
+    if Fact.COUNT in facts:
+        count = min(count, old.count)
+    if Fact.SIZE in facts or (Fact.KEYS in facts and key not in old.usage):
+        size = min(size, old.compute_usage(key, 1))
+
+    total = count * size
+    if Fact.SHARE in facts:
+        return min(total, old.compute_usage(key))
+    if Fact.COPY in facts:
+        # Whichever definition was applied, the share grew by what exceeds the largest.
+        largest = max(copy.compute_usage(key) for item in known for copy in item.copies)
+        return min(total, old.compute_usage(key) + max(total - largest, 0))
+    return total
+
+
+def _to_quantity(nanos: int) -> Quantity:
+    return quantity_from_nanos(nanos, QuantityFormat.DECIMAL_SI)

@@ -88,6 +88,23 @@ def build_autoscaler(name, minimum, maximum):
     return build_object("HorizontalPodAutoscaler", name, api_version="autoscaling/v2", spec=spec)
 
 
+def build_batch(name, memory, kind="CronJob", hook=None):
+    """Return a CronJob or a Job, which may be a Helm hook."""
+    job = build_app(name, None, memory, kind="Job", restartPolicy="Never")
+    del job["spec"]["selector"]
+    if hook:
+        job["metadata"]["annotations"] = {"helm.sh/hook": hook}
+    if kind == "CronJob":
+        spec = {"schedule": "@daily", "jobTemplate": {"spec": job["spec"]}}
+        return job | {"kind": kind, "spec": spec}
+    return job
+
+
+def build_exposure(name, service_type="ClusterIP"):
+    """Return a Service with one port."""
+    return build_object("Service", name, spec={"type": service_type, "ports": [{"port": 80}]})
+
+
 def build_application(name, namespace="shop", **source):
     source = source or {"repoURL": URL, "path": f"apps/{name}"}
     spec = {"source": source, "destination": {"name": "prod", "namespace": namespace}}

@@ -4,8 +4,10 @@ import random
 
 import pytest
 
-from qoslint.analysis import quota_balance
+from qoslint.analysis.budgets import balances
+from qoslint.analysis.budgets import quotas as quota_loads
 from qoslint.core.escaping import escape_markdown
+from qoslint.diff import quotas as quota_changes
 from tests.builders import build_object
 from tests.scenarios.quotas.builders import (
     CLAIMS,
@@ -15,7 +17,9 @@ from tests.scenarios.quotas.builders import (
     build_app,
     build_application,
     build_autoscaler,
+    build_batch,
     build_claim,
+    build_exposure,
     build_quota,
     build_store,
     dump,
@@ -42,16 +46,15 @@ def shop(history):
     return history.commit(FILES)
 
 
-@pytest.fixture
-def sums(monkeypatch):
-    """Return a list that gets an item whenever the pods of a quota are added up for a view."""
-    calls, compute = [], quota_balance.compute_replica_load
+def record_calls(monkeypatch, module, name):
+    """Return a list that gets an item for each call of a function."""
+    calls, function = [], getattr(module, name)
 
     def record(*arguments):
         calls.append(arguments)
-        return compute(*arguments)
+        return function(*arguments)
 
-    monkeypatch.setattr(quota_balance, "compute_replica_load", record)
+    monkeypatch.setattr(module, name, record)
     return calls
 
 
@@ -116,8 +119,8 @@ def set_limits(hard):
             id="new limit",
         ),
         pytest.param(
-            set_limits(HARD | {"services": 9}),
-            ["services: there is a new limit of 9, and its usage is unknown"],
+            set_limits(HARD | {"count/widgets.example.com": 9}),
+            ["count/widgets.example.com: there is a new limit of 9, and its usage is unknown"],
             id="new limit of another kind",
         ),
         pytest.param(
@@ -144,6 +147,84 @@ def test_json_has_the_need_and_the_limit_as_quantities(shop):
     assert figures == [("5Gi", "8Gi"), ("7Gi", "8Gi")]
     assert change["changedBy"] == ["Deployment web"]
     assert shop.diff("HEAD~1").startswith("Room changed in 1 quota; no QoS")
+
+
+def test_a_change_of_one_service_moves_its_key(shop):
+    shop.commit(set_limits(HARD | {"services": 9}))
+    for text, figures in (
+        (dump(build_exposure("web")), "0 of 9 → 1 of 9"),
+        ("", "1 of 9 → 0 of 9"),
+    ):
+        shop.commit({"apps/web/service.yaml": text})
+
+        [change] = shop.changes("HEAD~1")["quotas"]
+
+        note, key, movers = change["summary"]
+        assert note == "Objects that controllers create are not counted."
+        assert key.startswith(f"services: {figures}")
+        assert movers == "Changed by Service web"
+        assert format_lines(change["summary"]) in summarize(shop)
+        assert figures in read_output(shop, "diff", "HEAD~1", "--path=apps/web")
+
+
+def build_recreated(name, replicas):
+    app = build_app(name, replicas)
+    app["spec"]["strategy"] = {"type": "Recreate"}
+    return app
+
+
+@pytest.mark.parametrize(
+    ("fitting", "blocked", "subject"),
+    [
+        (build_recreated("web", 3), build_app("web", 3), "a rollout of Deployment web"),
+        (build_batch("backup", "3Gi"), build_batch("backup", "4Gi"), "CronJob backup"),
+        (build_batch("seed", "3Gi", "Job"), build_batch("seed", "4Gi", "Job"), "Job seed"),
+        (*(build_batch("up", size, "Job", "pre-upgrade") for size in ("3Gi", "4Gi")), "Job up"),
+    ],
+)
+def test_shows_what_loses_and_regains_its_room(shop, fitting, blocked, subject):
+    shop.commit(set_limits({MEMORY: "6Gi"}) | {WEB_FILE: dump(fitting)})
+    for obj, line, field in (
+        (blocked, f"No room is left for {subject} ({MEMORY})", "losesRoom"),
+        (fitting, f"There is room again for {subject} ({MEMORY})", "regainsRoom"),
+    ):
+        shop.commit({WEB_FILE: dump(obj)})
+
+        [change] = shop.changes("HEAD~1")["quotas"]
+
+        assert change["summary"][1:] == [line]
+        assert change[field] == [f"{obj['kind']} {obj['metadata']['name']}"]
+        assert line in read_output(shop, "diff", "HEAD~1")
+        assert escape_markdown(line) in summarize(shop)
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        pytest.param({"apps/web/backup.yaml": ""}, id="deleted"),
+        pytest.param({WEB_FILE: dump(build_app("web", 9))}, id="exceeded"),
+        pytest.param(LARGER, id="still without room"),
+    ],
+)
+def test_a_job_regains_no_room_if_it_is(shop, files):
+    shop.commit({"apps/web/backup.yaml": dump(build_batch("backup", "4Gi"))}).commit(files)
+    assert "backup (" not in "".join(
+        line for change in shop.changes("HEAD~1")["quotas"] for line in change["summary"]
+    )
+
+
+def test_exceeded_quotas_come_first_and_survive_a_cut(shop):
+    roomy = [build_quota({MEMORY: "9Gi"}, f"roomy-{number}") for number in range(60)]
+    tight = build_quota({MEMORY: "4Gi"}, "x-old"), build_quota({MEMORY: "6Gi"}, "y-new")
+    shop.commit({QUOTA_FILE: dump(*roomy, *tight)}).commit(LARGER)
+
+    names = [change["name"] for change in shop.changes("HEAD~1")["quotas"]]
+
+    assert names[:2] == ["ResourceQuota shop/y-new", "ResourceQuota shop/x-old"]
+    for text in (summarize(shop), shop.diff("HEAD~1", "--format=markdown")):
+        assert "1Gi over" in text
+        assert "3Gi over" in text
+        assert text.count("left<br>") < len(roomy)
 
 
 def test_a_new_notation_or_file_moves_nothing(shop):
@@ -212,7 +293,8 @@ def test_the_summary_has_no_partial_sum_without_the_rule(shop):
     assert "budget" not in summarize(shop.commit(LARGER), "--ignore=QOS803")
 
 
-def test_the_hook_adds_up_nothing_for_the_view(shop, sums):
+def test_the_hook_adds_up_nothing_for_the_view(shop, monkeypatch):
+    sums = record_calls(monkeypatch, balances, "iter_quota_loads")
     shop.repository.write(LARGER)
     shop.git("add", "--all")
 
@@ -220,12 +302,14 @@ def test_the_hook_adds_up_nothing_for_the_view(shop, sums):
     assert sums == []
 
 
-def test_similar_quotas_share_one_sum(shop, sums):
+def test_similar_quotas_share_one_sum(shop, monkeypatch):
+    comparisons = record_calls(monkeypatch, quota_changes, "_compare_users")
+    sums = record_calls(monkeypatch, quota_loads, "count_pod_demand")
     quotas = (build_quota({MEMORY: f"{size}Gi"}, f"up-to-{size}") for size in range(10, 40))
     shop.commit({QUOTA_FILE: dump(*quotas)}).commit(LARGER)
 
     assert len(shop.changes("HEAD~1")["quotas"]) == 30
-    assert len(sums) == 2
+    assert (len(sums), len(comparisons)) == (2, 1)
 
 
 def generate_application(rng, name, namespace):

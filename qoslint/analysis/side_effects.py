@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TypeAlias
 
-from qoslint.analysis.budgets.amounts import format_total
+from qoslint.analysis.budgets.amounts import format_limit, format_total
 from qoslint.analysis.budgets.loads import Load, PodShare, Share, Shortfall
 from qoslint.analysis.budgets.quotas import index_quotas, iter_quota_loads
 from qoslint.analysis.scheduling import UnschedulableWorkload, find_unschedulable
@@ -161,10 +161,10 @@ def _blame_quota_excesses(before: ClusterSizes, after: ClusterSizes) -> dict[Wor
     for identity, excess in after.quota_excesses.items():
         if excess.blocked and identity in before.quota_excesses:
             continue
-        name, limit, needed = excess.shortfall
+        resource, limit, needed = excess.shortfall
         reason = (
-            f"{identity[1]} would need {format_total(needed, name)} {name}{excess.purpose} "
-            f"({limit.canonical()} allowed)"
+            f"{identity[1]} would need {format_total(needed, resource)} {resource}"
+            f"{excess.purpose} ({format_limit(limit, resource)} allowed)"
         )
         growth = _measure_growth(excess, before, after)
         missing = excess.shortfall.excess

@@ -365,3 +365,23 @@ def test_values_outside_git_excuse_only_a_blank_size(history, size, expected):
     files = write_chart("{{ .Values.size }}", "size: 15Gi\n") | {"release.yaml": dump(release)}
     history.commit(files).repository.write({"chart/values.yaml": f"size: {size}\n"})
     assert judge(history) == judge(history, "--since=HEAD") == [expected]
+
+
+def test_old_error_does_not_block_the_removal_of_its_application(history):
+    before = {
+        "argocd/web.yaml": dump(build_application("web")),
+        "argocd/db.yaml": dump(build_application("db")),
+        "apps/web/web.yaml": dump(build_app("api")),
+        "apps/db/claim.yaml": dump(build_claim("db", "25GB", None)),
+    }
+    assert judge_change(history, before, {}, "argocd/db.yaml") == []
+
+
+def test_printed_suppression_accepts_a_claim_that_exists(history):
+    claim = yaml.safe_dump(build_claim("db", "25Gi"))
+    assert judge_change(history, LIMITS, {"db.yaml": claim}) == BLOCKED
+    comment = "# qoslint: ignore[QOS203] REASON"
+    assert comment in history.run("check", "--staged").output
+    accepted = claim.replace("25Gi", f"25Gi {comment.replace('REASON', 'It exists already.')}")
+    history.repository.write({"db.yaml": accepted})
+    assert judge(history, "--since=HEAD") == []

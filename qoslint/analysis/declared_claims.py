@@ -21,9 +21,9 @@ from typing import NamedTuple
 from qoslint.analysis.budgets.objects import is_applied
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.inventory import Inventory
 from qoslint.cluster.manifests.claim_templates import (
     CLAIM_SIZE,
-    STATEFUL_SET_TEMPLATES,
     ClaimTemplate,
     list_claim_templates,
 )
@@ -130,11 +130,6 @@ class DeclaredClaim:
         return self.size is not None and validate_claim_size(self.size) is not None
 
     @property
-    def has_lost_dash(self) -> bool:
-        """Whether it stands in place of the list of a StatefulSet's templates."""
-        return self.size_ref.path == STATEFUL_SET_TEMPLATES
-
-    @property
     def may_lack_value(self) -> bool:
         """Whether the size is what a chart prints for an unset value, such as `0Gi` or nothing."""
         return self.object.is_chart_output and not self._starts_with_amount
@@ -202,11 +197,13 @@ class DeclaredClaim:
         return next(find_placeholders(value), None) is not None
 
 
-def read_written_claim(obj: KubeObject, cluster: Cluster | None, known: Cluster) -> DeclaredClaim:
-    """Wrap a PersistentVolumeClaim. `known` is any cluster, for the layout of the repository."""
+def read_written_claim(
+    obj: KubeObject, cluster: Cluster | None, inventory: Inventory
+) -> DeclaredClaim:
+    """Wrap a PersistentVolumeClaim."""
     is_whole = bool(get_field(obj.data, "spec", "accessModes"))  # unlike a patch
-    is_manifest = is_whole or known.inventory.graph.is_deployed(obj.route)
-    is_final = obj.is_rendered or (is_manifest and is_applied(obj, known))
+    is_manifest = is_whole or inventory.graph.is_deployed(obj.route)
+    is_final = obj.is_rendered or (is_manifest and is_applied(obj, inventory))
     requires_size = is_whole and is_final and not _may_get_fields(obj)
     return DeclaredClaim(obj, cluster, is_fragment=not is_final, requires_size=requires_size)
 
@@ -223,12 +220,7 @@ def iter_template_claims(evaluated: EvaluatedWorkload, cluster: Cluster) -> Iter
         is_final = is_whole and _UNCERTAIN_TAGS.isdisjoint(workload.tags)
     is_builtin = not workload.is_custom
     requires_size = is_builtin and is_whole and is_final and not _may_get_fields(obj)
-    templates = list_claim_templates(workload)
-    unlisted = get_field(obj.data, *STATEFUL_SET_TEMPLATES)
-    if obj.kind == "StatefulSet" and "spec" in as_mapping(unlisted):
-        # The API server reads no size from a template that has lost its dash.
-        templates.append(ClaimTemplate("", None, obj.field_ref(STATEFUL_SET_TEMPLATES)))
-    for template in templates:
+    for template in list_claim_templates(workload):
         yield DeclaredClaim(obj, cluster, not is_final, requires_size, template, evaluated)
 
 
@@ -243,6 +235,6 @@ def iter_cluster_claims(
 ) -> Iterator[DeclaredClaim]:
     """Yield the written claims of a cluster, with those of its context, and the templates."""
     for obj in cluster.list_present(CLAIM_KIND):
-        yield read_written_claim(obj, cluster, cluster)
+        yield read_written_claim(obj, cluster, cluster.inventory)
     for evaluated in workloads:
         yield from iter_template_claims(evaluated, cluster)

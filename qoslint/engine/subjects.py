@@ -192,7 +192,7 @@ def collect_claims(run: CheckInput) -> Iterator[CheckSubject]:
     owners = []
     for item in run.clusters:
         owners += [(owner, item.cluster) for owner in item.workloads if _may_have_claims(owner)]
-    if not (written or owners) or not run.whole_clusters:
+    if not (written or owners):
         return
     from qoslint.analysis.declared_claims import iter_template_claims, read_written_claim
 
@@ -200,7 +200,7 @@ def collect_claims(run: CheckInput) -> Iterator[CheckSubject]:
     for obj, in_clusters in _iter_checked_objects(run, written):
         for affected in in_clusters:
             cluster = clusters.get(affected.cluster)
-            claim = read_written_claim(obj, cluster, run.whole_clusters[0].cluster)
+            claim = read_written_claim(obj, cluster, run.inventory)
             yield CheckSubject(claim, (affected._replace(claim=claim),))
     for owner, cluster in owners:
         for claim in iter_template_claims(owner, cluster):

@@ -33,9 +33,6 @@ def iter_owners(resources):
 
 
 def iter_unusual_stores():
-    lost_dash = build_store("db", 1, "1Gi")
-    [lost_dash["spec"]["volumeClaimTemplates"]] = lost_dash["spec"]["volumeClaimTemplates"]
-    yield lost_dash
     yield build_store("db", 0, 0)
     # The template replaces the volume of the same name.
     yield build_store("db", 1, "1Gi", volumes=[build_ephemeral_volume(0) | {"name": "data"}])

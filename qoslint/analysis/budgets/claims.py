@@ -166,7 +166,8 @@ def _read_claim(obj: KubeObject, cluster: Cluster) -> _Definition:
         ref=obj.field_ref(CLAIM_SIZE),
     )
     is_whole = bool(get_field(obj.data, "spec", "accessModes"))  # unlike a patch
-    return _Definition(share, obj.data, is_whole and is_applied(obj, cluster), is_written=True)
+    is_certain = is_whole and is_applied(obj, cluster.inventory)
+    return _Definition(share, obj.data, is_certain, is_written=True)
 
 
 def _read_template(

@@ -23,6 +23,7 @@ from qoslint.analysis.budgets.namesakes import find_optional_names, find_repeate
 from qoslint.analysis.budgets.reach import QuotaReach, is_in_namespace_of
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.inventory import Inventory
 from qoslint.cluster.manifests.objects import LOCAL_CONFIG, KubeObject, TargetKey
 from qoslint.cluster.manifests.placeholders import find_placeholders
 from qoslint.cluster.manifests.workloads import is_hook_object
@@ -57,7 +58,7 @@ class WrittenObjects:
             copies = [
                 _build_share(obj, cluster)
                 for obj in definitions
-                if is_applied(obj, cluster)
+                if is_applied(obj, cluster.inventory)
                 and is_in_namespace_of(quota, obj, cluster)
                 and not _is_sample(obj)
             ]
@@ -122,11 +123,11 @@ def is_with_users(
     return cluster.contains(obj.route) or place in targets or place == (quota.target, quota.variant)
 
 
-def is_applied(obj: KubeObject, cluster: Cluster) -> bool:
+def is_applied(obj: KubeObject, inventory: Inventory) -> bool:
     """Return whether an object is applied as it is written, and stays."""
     if not obj.is_rendered:
         # A kustomization that is not built may change the file, and one that is leaves it out.
-        layout = cluster.inventory.layout
+        layout = inventory.layout
         is_below = any(parent in layout.kustomizations for parent in iter_parents(obj.file))
         if is_below or obj.file in layout.references.applied:
             return False

@@ -19,9 +19,9 @@ from qoslint.core.results.findings import FieldRef
 from qoslint.core.span import FieldPath
 
 CLAIM_SIZE: FieldPath = ("spec", "resources", "requests", "storage")
-STATEFUL_SET_TEMPLATES = ("spec", "volumeClaimTemplates")
 ANY_ORDINAL = "*"
 
+_TEMPLATES = ("spec", "volumeClaimTemplates")
 _MAX_NAMED_SHARDS = 1000
 
 
@@ -55,7 +55,7 @@ def list_claim_templates(workload: Workload) -> list[ClaimTemplate]:
 
 def has_unreadable_templates(workload: Workload) -> bool:
     """Return whether a StatefulSet has `volumeClaimTemplates` that are no list."""
-    templates = get_field(workload.object.data, *STATEFUL_SET_TEMPLATES)
+    templates = get_field(workload.object.data, *_TEMPLATES)
     return workload.object.kind == "StatefulSet" and not isinstance(templates, list | None)
 
 
@@ -72,10 +72,10 @@ def _iter_stateful_set_templates(workload: Workload) -> Iterator[tuple[str, Clai
     obj = workload.object
     start = get_field(obj.data, "spec", "ordinals", "start") or 0
     first_ordinal = start if isinstance(start, int) else None
-    for index, template in enumerate(as_list(get_field(obj.data, *STATEFUL_SET_TEMPLATES))):
+    for index, template in enumerate(as_list(get_field(obj.data, *_TEMPLATES))):
         volume = get_str(template, "metadata", "name")
         name = f"{volume}-{obj.name}-{ANY_ORDINAL}"
-        ref = obj.field_ref((*STATEFUL_SET_TEMPLATES, index, *CLAIM_SIZE))
+        ref = obj.field_ref((*_TEMPLATES, index, *CLAIM_SIZE))
         yield volume, ClaimTemplate(name, template, ref, (name,), first_ordinal)
 
 

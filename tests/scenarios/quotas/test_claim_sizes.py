@@ -129,13 +129,6 @@ def test_only_what_may_supply_the_size_excuses_it(history, resources, expected):
     assert judge_change(history, {}, {"db.yaml": claim}) == expected
 
 
-def test_template_without_its_dash_is_rejected(history):
-    store = build_store("db", 1, "10Gi")
-    [store["spec"]["volumeClaimTemplates"]] = store["spec"]["volumeClaimTemplates"]
-    history.commit({"db.yaml": yaml.safe_dump(store)})
-    assert check(history) == [("QOS213", "error", "db.yaml", "volumeClaimTemplates:")]
-
-
 def test_patches_and_samples_are_no_errors(history):
     def build_patch(**spec):
         return dump(build_object("PersistentVolumeClaim", "db", spec=spec))

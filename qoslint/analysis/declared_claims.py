@@ -18,8 +18,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
-from qoslint.analysis.budgets.objects import is_applied
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.applied import is_applied, is_sample
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.inventory import Inventory
 from qoslint.cluster.manifests.claim_templates import (
@@ -44,11 +44,11 @@ from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.limit_ranges import enforce_claim_limit_ranges
 from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
-from qoslint.k8s.api.validation.volume_claims import validate_claim_size
+from qoslint.k8s.api.validation.volume_claims import is_valid_claim_size
 from qoslint.source.syntax.templates import is_ytt_template
 
 _NONZERO_NUMBER = re.compile(r"\s*[-+]?[0.]*[1-9]")
-_TOKEN = re.compile(r"[$<%@{#_]|[A-Z]{4}")
+_TOKEN = re.compile(r"[$<%@{#_(\[]|[A-Z]{4}|XX")
 """Found in markers such as `REPLACE_ME`, or `$SIZE` in a build that is piped to envsubst."""
 
 _UNCERTAIN_TAGS = frozenset({EXPORTED, KUSTOMIZED, PARTIAL_APPLY, UNKNOWN_KIND})
@@ -127,7 +127,7 @@ class DeclaredClaim:
         """Whether the size is missing, zero or negative."""
         if self.written_size is None:
             return self.requires_size and not self._has_placeholder
-        return self.size is not None and validate_claim_size(self.size) is not None
+        return self.size is not None and not is_valid_claim_size(self.size)
 
     @property
     def may_lack_value(self) -> bool:
@@ -202,10 +202,23 @@ def read_written_claim(
 ) -> DeclaredClaim:
     """Wrap a PersistentVolumeClaim."""
     is_whole = bool(get_field(obj.data, "spec", "accessModes"))  # unlike a patch
-    is_manifest = is_whole or inventory.graph.is_deployed(obj.route)
+    is_manifest = inventory.graph.is_deployed(obj.route) or (
+        is_whole and not is_sample(obj) and not _is_sized_elsewhere(obj, inventory)
+    )
     is_final = obj.is_rendered or (is_manifest and is_applied(obj, inventory))
     requires_size = is_whole and is_final and not _may_get_fields(obj)
     return DeclaredClaim(obj, cluster, is_fragment=not is_final, requires_size=requires_size)
+
+
+def _is_sized_elsewhere(obj: KubeObject, inventory: Inventory) -> bool:
+    """Return whether a claim without a size may be the patch for a claim that has one."""
+    if get_at_path(obj.data, CLAIM_SIZE) is not None:
+        return False
+    for other in inventory.by_kind[CLAIM_KIND]:
+        is_namesake = other.name == obj.name and obj.namespace in (None, other.namespace)
+        if is_namesake and other.variant == obj.variant and get_at_path(other.data, CLAIM_SIZE):
+            return True
+    return False
 
 
 def iter_template_claims(evaluated: EvaluatedWorkload, cluster: Cluster) -> Iterator[DeclaredClaim]:

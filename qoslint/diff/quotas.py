@@ -126,14 +126,18 @@ def _list_blocked(old: QuotaBalance | None, new: QuotaBalance | None) -> list[Bl
 
 
 def _list_unblocked(old: QuotaBalance | None, new: QuotaBalance | None) -> list[BlockedActivity]:
-    if new is None:
+    if old is None or new is None:
         return []
     # `blocked` has nothing for a kind of object whose replicas do not fit, which is no room either.
     full = {find_counted_kind(key) for key, item in new.keys.items() if item.is_exceeded}
     after, unblocked = _index_blocked(new), []
     for identity, item in _index_blocked(old).items():
         is_present = item.share.name in new.use.active_names
-        if is_present and identity not in after and find_counted_kind(item.key) not in full:
+        # The old pods of a workload that is now rejected or unknown may keep their room.
+        former, latter = old.get_demand(item.key), new.get_demand(item.key)
+        is_less_known = bool(latter.uncertainties - former.uncertainties)
+        is_roomy = not is_less_known and find_counted_kind(item.key) not in full
+        if is_present and is_roomy and identity not in after:
             unblocked.append(item)
     return unblocked
 

@@ -25,7 +25,7 @@ from qoslint.analysis.budgets.loads import (
     find_lower_bound,
     iter_copy_uncertainties,
 )
-from qoslint.analysis.budgets.objects import is_applied, is_with_users, list_targets
+from qoslint.analysis.budgets.objects import is_with_users, list_targets
 from qoslint.analysis.budgets.pods import name_workload
 from qoslint.analysis.budgets.reach import QuotaReach, is_in_namespace_of
 from qoslint.analysis.budgets.surge import compute_surge
@@ -33,6 +33,7 @@ from qoslint.cluster.admission.definitions import group_definitions
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.lifecycle import has_lasting_pods, is_stateful
 from qoslint.cluster.admission.pod_counts import count_pods
+from qoslint.cluster.assembly.applied import is_applied
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.claim_templates import (
     ANY_ORDINAL,

@@ -48,7 +48,7 @@ def find_optional_names(
 
 def find_repeated_names(objects: Sequence[KubeObject]) -> set[str]:
     """Return the names with a part that varies, if a file may have the same object written out."""
-    patterns = {obj: _find_name_pattern(obj) for obj in objects}
+    patterns = {obj: find_name_pattern(obj.name, obj) for obj in objects}
     written = {obj.name for obj in objects if not (patterns[obj] or obj.is_rendered)}
     return {
         obj.name
@@ -57,9 +57,9 @@ def find_repeated_names(objects: Sequence[KubeObject]) -> set[str]:
     }
 
 
-def _find_name_pattern(obj: KubeObject) -> str:
-    """Return a shell pattern for the names that an object may get, or "" if it has only one."""
-    name, rendered = obj.name, obj.document.source.rendered
+def find_name_pattern(name: str, owner: KubeObject) -> str:
+    """Return a shell pattern for what a name in an object may become, or "" if it is final."""
+    rendered = owner.document.source.rendered
     if rendered and rendered.assumed_release and rendered.assumed_release in name:
         return "*".join(map(glob.escape, name.split(rendered.assumed_release, 1)))
     if rendered and (match := _NAME_HASH.search(name)):

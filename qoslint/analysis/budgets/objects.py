@@ -22,16 +22,14 @@ from qoslint.analysis.budgets.loads import (
 from qoslint.analysis.budgets.namesakes import find_optional_names, find_repeated_names
 from qoslint.analysis.budgets.reach import QuotaReach, is_in_namespace_of
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.assembly.applied import is_applied, is_sample
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.inventory import Inventory
-from qoslint.cluster.manifests.objects import LOCAL_CONFIG, KubeObject, TargetKey
+from qoslint.cluster.manifests.objects import KubeObject, TargetKey
 from qoslint.cluster.manifests.placeholders import find_placeholders
 from qoslint.cluster.manifests.workloads import is_hook_object
 from qoslint.core.fields import get_field, get_str
 from qoslint.core.grouping import group_by
 from qoslint.k8s.admission.object_counts import SERVICE_KIND, compute_object_usage
-from qoslint.source.files.paths import iter_parents
-from qoslint.source.path_roles import find_example_name
 
 
 class WrittenObjects:
@@ -60,7 +58,7 @@ class WrittenObjects:
                 for obj in definitions
                 if is_applied(obj, cluster.inventory)
                 and is_in_namespace_of(quota, obj, cluster)
-                and not _is_sample(obj)
+                and not is_sample(obj)
             ]
             shown = f"{definitions[0].kind} {name}"
             if not copies or name in doubtful:
@@ -82,13 +80,6 @@ class WrittenObjects:
     @cached_property
     def _optional_names(self) -> set[str]:
         return find_optional_names(self._objects, self._workloads)
-
-
-def _is_sample(obj: KubeObject) -> bool:
-    """Return whether a file such as `secret.example.yaml` is only there to be copied or read."""
-    if obj.is_rendered:
-        return False
-    return bool(find_example_name(obj.file)) or LOCAL_CONFIG in obj.annotations
 
 
 def _build_share(obj: KubeObject, cluster: Cluster) -> ObjectShare:
@@ -121,14 +112,3 @@ def is_with_users(
     """Return whether an object is the cluster's own, or comes with the quota or with `targets`."""
     place = obj.target, obj.variant
     return cluster.contains(obj.route) or place in targets or place == (quota.target, quota.variant)
-
-
-def is_applied(obj: KubeObject, inventory: Inventory) -> bool:
-    """Return whether an object is applied as it is written, and stays."""
-    if not obj.is_rendered:
-        # A kustomization that is not built may change the file, and one that is leaves it out.
-        layout = inventory.layout
-        is_below = any(parent in layout.kustomizations for parent in iter_parents(obj.file))
-        if is_below or obj.file in layout.references.applied:
-            return False
-    return not (obj.is_exported or is_hook_object(obj))

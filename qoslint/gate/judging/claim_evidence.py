@@ -13,9 +13,11 @@ and `core.results.verdicts` decides.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
 from functools import cache, cached_property
 from typing import NamedTuple
 
+from qoslint.analysis.budgets.namesakes import find_name_pattern
 from qoslint.analysis.declared_claims import DeclaredClaim, ViolatedBound, iter_cluster_claims
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
 from qoslint.cluster.admission.pod_counts import count_pods
@@ -39,6 +41,9 @@ class _Series(NamedTuple):
     name: str
     """Their name, with `ANY_ORDINAL` for the number."""
     ordinals: range
+    pattern: str
+    """A shell pattern for the name, if a placeholder or an assumed release is a part of it."""
+    has_known_start: bool = True
 
 
 class ClaimEvidence:
@@ -164,11 +169,16 @@ def _list_series(claim: DeclaredClaim, pods: int) -> list[_Series]:
     """Return the claims that a number of pods get from a template, or the written claim."""
     template = claim.template
     if template is None:
-        return [_Series(claim.object.name, range(1))]
+        name = claim.object.name
+        return [_Series(name, range(1), find_name_pattern(name, claim.object))]
     # The claims of an ephemeral volume have random names, so only their number matters.
     names = template.names or (template.identity,)
-    start = template.first_ordinal or 0
-    return [_Series(name, range(start, start + pods // len(names))) for name in names]
+    start, has_known_start = template.first_ordinal or 0, template.first_ordinal is not None
+    ordinals = range(start, start + pods // len(names))
+    return [
+        _Series(name, ordinals, find_name_pattern(name, claim.object), has_known_start)
+        for name in names
+    ]
 
 
 def _is_covered(series: _Series, existing: Sequence[_Series]) -> bool:
@@ -183,12 +193,22 @@ def _is_covered(series: _Series, existing: Sequence[_Series]) -> bool:
 def _iter_ordinals(series: _Series, existing: Sequence[_Series]) -> Iterator[range]:
     """Yield the ranges of a series that the existing claims occupy."""
     for other in existing:
-        if other.name == series.name:
-            yield other.ordinals
+        if _may_share_name(other, series):
+            is_aligned = other.has_known_start and series.has_known_start
+            start = other.ordinals.start if is_aligned else series.ordinals.start
+            yield range(start, start + len(other.ordinals))
         elif (ordinal := _read_ordinal(other.name, series.name)) is not None:
             yield range(ordinal, ordinal + 1)
         elif _has_claim(other, series.name):
             yield series.ordinals  # A template gave the claim that is now written by hand.
+
+
+def _may_share_name(first: _Series, second: _Series) -> bool:
+    if first.name == second.name:
+        return True
+    if first.pattern and second.pattern:
+        return first.pattern == second.pattern
+    return fnmatchcase(first.name, second.pattern) or fnmatchcase(second.name, first.pattern)
 
 
 def _has_claim(series: _Series, name: str) -> bool:

@@ -204,6 +204,7 @@ def test_shows_what_loses_and_regains_its_room(shop, fitting, blocked, subject):
         pytest.param({"apps/web/backup.yaml": ""}, id="deleted"),
         pytest.param({WEB_FILE: dump(build_app("web", 9))}, id="exceeded"),
         pytest.param(LARGER, id="still without room"),
+        pytest.param({WEB_FILE: dump(build_app("web", 2, "1GB"))}, id="beside rejected pods"),
     ],
 )
 def test_a_job_regains_no_room_if_it_is(shop, files):

@@ -275,6 +275,10 @@ def build_scratch(replicas):
         (build_store("db", 2, "25Gi"), build_claim("data-db-1", "25Gi"), WARNED),
         (build_store("db", 2, "25Gi"), build_claim("data-db-2", "25Gi"), BLOCKED),
         (build_shifted_store(0), build_shifted_store(1), BLOCKED),
+        (build_shifted_store("${START}"), build_shifted_store(5), []),
+        (build_claim("db-${ENV}", "25Gi"), build_claim("db-prod", "25Gi"), WARNED),
+        (build_claim("db-prod", "25Gi"), build_claim("db-${ENV}", "25Gi"), WARNED),
+        (build_claim("db-${ENV}", "25Gi"), build_claim("web-prod", "25Gi"), BLOCKED),
         (build_app("db"), build_scratch(1), BLOCKED),
         (build_scratch(1), build_scratch(2), BLOCKED),
         (build_scratch(2), build_scratch(1), []),
@@ -324,6 +328,26 @@ def test_moved_claim_is_not_new(history, moved):
     claim = dump(build_claim("db", "25Gi"))
     before = {"db.yaml": claim, "prod/api.yaml": dump(build_app("api")), **LIMITS}
     assert "QOS203 error" not in judge_change(history, before, {moved: claim}, "db.yaml")
+
+
+def test_sample_file_outside_a_bound_does_not_block(history):
+    assert judge_change(history, LIMITS, {"db.example.yaml": dump(build_claim("db", "25Gi"))}) == []
+
+
+@pytest.mark.parametrize(
+    ("file", "expected"), [("prod/patches/db.yaml", []), ("dev/db.yaml", ["QOS213 error"])]
+)
+def test_claim_without_a_size_may_patch_one_of_its_environment(history, file, expected):
+    before = {"prod/db.yaml": dump(build_claim("db", "1Gi"), build_app("db"))}
+    after = {file: dump(build_claim("db", "1Gi", resources={}))}
+    assert judge_change(history, before, after) == expected
+
+
+def test_mapping_in_place_of_a_size_is_not_printed(history):
+    history.commit({"db.yaml": dump(build_claim("db", {"password": "hunter2-secret"}))})
+    output = history.run("check").output
+    assert "is a mapping" in output
+    assert "hunter2" not in output
 
 
 def test_sample_outside_a_bound_does_not_block(history):

@@ -10,19 +10,13 @@ then rejects its claims.
 from __future__ import annotations
 
 from qoslint.k8s.api.quantity import Quantity
-from qoslint.k8s.api.validation.field import ROOT_FIELD, FieldError, invalid, required
 
 STORAGE = "storage"
 
 
-def validate_claim_size(size: Quantity | None) -> FieldError | None:
-    """Return the error for a claim's request of storage, which is None if the key is absent.
+def is_valid_claim_size(size: Quantity) -> bool:
+    """Return whether a claim may request this much storage.
 
-    A limit does not become the request, as it does in a container.
+    The request is required. A limit does not become the request, as it does in a container.
     """
-    field = ROOT_FIELD.child("spec").child("resources").key(STORAGE)
-    if size is None:
-        return required(field)
-    if size.nanos <= 0:
-        return invalid(field, str(size), "must be greater than zero")
-    return None
+    return size.nanos > 0

@@ -48,6 +48,8 @@ from qoslint.k8s.api.validation.volume_claims import is_valid_claim_size
 from qoslint.source.syntax.templates import is_ytt_template
 
 _NONZERO_NUMBER = re.compile(r"\s*[-+]?[0.]*[1-9]")
+_BLANK = re.compile(r"([KMGTP]i?)?")
+"""What a chart prints for an unset value, with or without a unit after it."""
 _TOKEN = re.compile(r"[$<%@{#_(\[]|[A-Z]{4}|XX")
 """Found in markers such as `REPLACE_ME`, or `$SIZE` in a build that is piped to envsubst."""
 
@@ -60,6 +62,11 @@ _MISSING_DEPENDENCY = Doubt(
     DoubtKind.FRAGMENT,
     "a dependency that is not downloaded may supply the size",
     "run `qoslint fetch`",
+)
+_BLANK_VALUE = Doubt(
+    DoubtKind.UNSET_VALUE,
+    "whoever installs the chart may set the size",
+    "check the chart with its real values, using -f",
 )
 _COMPUTED_SIZE = Doubt(
     DoubtKind.PLACEHOLDER,
@@ -135,6 +142,12 @@ class DeclaredClaim:
         return self.object.is_chart_output and not self._starts_with_amount
 
     @property
+    def may_be_replaced_by_patch(self) -> bool:
+        """Whether it is in the `volumeClaimTemplates` of a build, which Kustomize never merges."""
+        is_built = self.object.is_rendered and not self.object.is_chart_output
+        return is_built and "volumeClaimTemplates" in self.size_ref.path
+
+    @property
     def doubts(self) -> Doubts:
         """Why the API server may get another size."""
         doubts = [_FRAGMENT] if self.is_fragment else []
@@ -151,6 +164,8 @@ class DeclaredClaim:
             doubts += (doubt._replace(is_in_complaint=True) for doubt in rendered.doubts)
             if rendered.is_partial:
                 doubts.append(_MISSING_DEPENDENCY)
+            if rendered.assumed_release and self._is_blank:
+                doubts.append(_BLANK_VALUE)
         return tuple(doubts)
 
     def list_violated_bounds(self, cluster: Cluster | None) -> list[ViolatedBound]:
@@ -183,6 +198,12 @@ class DeclaredClaim:
     @property
     def _starts_with_amount(self) -> bool:
         return _NONZERO_NUMBER.match(str(self.written_size)) is not None
+
+    @property
+    def _is_blank(self) -> bool:
+        """Whether the key of the size is there, but no number."""
+        size = as_mapping(get_at_path(self._data, CLAIM_SIZE[:-1])).get(CLAIM_SIZE[-1], 0)
+        return size is None or _BLANK.fullmatch(str(size)) is not None
 
     @property
     def _has_placeholder(self) -> bool:

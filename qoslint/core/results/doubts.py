@@ -29,6 +29,8 @@ class DoubtKind(Enum):
     FRAGMENT = auto()
     EXISTING_OBJECT = auto()
     """The manifest may be merged into an object that something else creates."""
+    UNSET_VALUE = auto()
+    """A chart leaves a value to whoever installs it, which nothing in Git shows."""
     ASSUMED_VERSION = auto()
     NO_PODS = auto()
     """The workload is suspended or scaled to zero, so no pod reaches the quota."""

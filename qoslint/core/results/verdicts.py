@@ -372,7 +372,7 @@ def _find_maximum(deployment_status: DeploymentStatus, evidence: Evidence) -> Se
 def _can_explain(doubt: Doubt, fault: Fault) -> bool:
     if fault in RENDER_FAULTS or doubt.kind in (DoubtKind.ASSUMED_VERSION, DoubtKind.NO_PODS):
         return True
-    if doubt.kind is DoubtKind.EXISTING_OBJECT:
+    if doubt.kind in (DoubtKind.EXISTING_OBJECT, DoubtKind.UNSET_VALUE):
         return fault is Fault.INVALID_OBJECT
     if doubt.kind is DoubtKind.UNREADABLE_VALUES:
         return fault is Fault.INVALID_OBJECT or doubt.may_set_amounts

@@ -204,6 +204,44 @@ def test_size_from_a_made_up_value_is_no_error(history, size):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("size", ["{{ .Values.size }}", "{{ .Values.size }}Gi"])
+def test_size_that_a_chart_leaves_to_its_installer_is_a_warning(history, size):
+    files = write_chart(size, "size: null\n")
+    history.commit({"limits.yaml": files["limits.yaml"]}).repository.write(files)
+    history.git("add", "--all")
+    for arguments in (["chart"], ["--staged"]):
+        assert [item.split()[1] for item in judge(history, *arguments)] == ["warning"]
+
+
+@pytest.mark.slow
+def test_change_that_blanks_the_size_of_a_chart_is_blocked(history):
+    values = (f"image: {{registry: example.org}}\nsize: {size}\n" for size in ("15Gi", "''"))
+    before, after = (write_chart("{{ .Values.size }}", text) for text in values)
+    assert judge_change(history, before, after) == ["QOS213 error"]
+
+
+@pytest.mark.slow
+def test_patch_that_replaces_the_templates_gets_the_finding(history):
+    def write_patch(spec):
+        templates = [{"metadata": {"name": "data"}, "spec": spec}]
+        patch = build_object("StatefulSet", "db", "shop", "apps/v1")
+        return {
+            "prod/class.yaml": yaml.safe_dump(patch | {"spec": {"volumeClaimTemplates": templates}})
+        }
+
+    files = {
+        "base/kustomization.yaml": "resources: [db.yaml]\n",
+        "base/db.yaml": yaml.safe_dump(build_store("db", 1, "5Gi")),
+        "prod/kustomization.yaml": "resources: [../base]\npatches: [path: class.yaml]\n",
+    }
+    history.commit(files | write_patch({"storageClassName": "fast"}))
+    assert [item[:3] for item in check(history)] == [("QOS213", "error", "prod/class.yaml")]
+    assert "must repeat each field" in " ".join(history.run("check").output.split())
+    history.commit(write_patch(build_claim_spec("5Gi", storageClassName="fast")))
+    assert check(history) == []
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(("size", "rule"), [("25GB", "QOS702"), (0, "QOS213"), ("25Gi", "QOS203")])
 def test_finding_is_in_the_kustomize_patch(history, size, rule):
     def write_patch(size):

@@ -44,7 +44,7 @@ from qoslint.core.span import get_at_path
 from qoslint.k8s.admission.limit_ranges import enforce_claim_limit_ranges
 from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.k8s.api.quantity import Quantity, QuantityError, quantity_from_json
-from qoslint.k8s.api.validation.volume_claims import is_valid_claim_size
+from qoslint.k8s.api.validation.volume_claims import STORAGE, is_valid_claim_size
 from qoslint.source.syntax.templates import is_ytt_template
 
 _NONZERO_NUMBER = re.compile(r"\s*[-+]?[0.]*[1-9]")
@@ -202,7 +202,7 @@ class DeclaredClaim:
     @property
     def _is_blank(self) -> bool:
         """Whether the key of the size is there, but no number."""
-        size = as_mapping(get_at_path(self._data, CLAIM_SIZE[:-1])).get(CLAIM_SIZE[-1], 0)
+        size = as_mapping(get_at_path(self._data, CLAIM_SIZE[:-1])).get(STORAGE, 0)
         return size is None or _BLANK.fullmatch(str(size)) is not None
 
     @property

@@ -18,10 +18,10 @@ from typing import NamedTuple
 
 from qoslint.analysis.budgets.loads import (
     Demand,
-    Fact,
     ObjectShare,
     Omission,
     Uncertainty,
+    Unknown,
     find_lower_bound,
     iter_copy_uncertainties,
 )
@@ -108,7 +108,7 @@ class NamespaceClaims:
         for user in self._reach.list_users(obj):
             if isinstance(user, _HiddenClaims):
                 name = name_workload(user.evaluated)
-                uncertainties.add(Uncertainty(name, name, Omission.CLAIMS, Fact.SHARE))
+                uncertainties.add(Uncertainty(name, name, Omission.CLAIMS, Unknown.SHARE))
             elif not user.is_written or is_with_users(
                 user.share.object, obj, self._targets, cluster
             ):
@@ -127,7 +127,7 @@ class NamespaceClaims:
                 keys = {key for share in copies for key in share.usage}
                 uncertainties.update(iter_copy_uncertainties(copies, keys, Omission.CLAIMS))
             for item in relevant:
-                facts = _list_unknown_facts(item, quota) if certain else [Fact.SHARE]
+                facts = _list_unknown_facts(item, quota) if certain else [Unknown.SHARE]
                 name = item.share.name
                 uncertainties.update(Uncertainty(identity, name, Omission.CLAIMS, i) for i in facts)
         return Demand(shares, frozenset(uncertainties))
@@ -145,14 +145,14 @@ def _get_size(share: ObjectShare) -> int:
     return share.usage[_STORAGE].nanos
 
 
-def _list_unknown_facts(item: _Definition, quota: ResourceQuota) -> list[Fact]:
+def _list_unknown_facts(item: _Definition, quota: ResourceQuota) -> list[Unknown]:
     # A claim without a class gets the cluster's default, but one with an empty class does not.
     storage_class = _read_class(item.data)
     has_known_class = storage_class is not None and not has_placeholder(storage_class)
     is_known = {
-        Fact.COUNT: item.has_known_count,
-        Fact.SIZE: _get_size(item.share) > 0,
-        Fact.KEYS: has_known_class or not _limits_classes(quota),
+        Unknown.COUNT: item.has_known_count,
+        Unknown.SIZE: _get_size(item.share) > 0,
+        Unknown.KEYS: has_known_class or not _limits_classes(quota),
     }
     return [fact for fact in is_known if not is_known[fact]]
 

@@ -12,10 +12,10 @@ from collections.abc import Container, Hashable, Sequence
 from dataclasses import replace
 from operator import attrgetter
 
-from qoslint.analysis.budgets.loads import Demand, Fact, Omission, Share, Uncertainty
+from qoslint.analysis.budgets.loads import Demand, Omission, Share, Uncertainty, Unknown
 from qoslint.core.grouping import group_by
 from qoslint.k8s.api.pod import ResourceList
-from qoslint.k8s.api.quantity import Quantity, QuantityFormat, quantity_from_nanos
+from qoslint.k8s.api.quantity import ZERO, Quantity, QuantityFormat, quantity_from_nanos
 
 
 def keep_base_figures(head: Demand, base: Demand, unread: Container[Hashable]) -> Demand:
@@ -30,7 +30,9 @@ def keep_base_figures(head: Demand, base: Demand, unread: Container[Hashable]) -
         # Where a workload hides its claims, only the name of the workload identifies them.
         known = [*resolved.get(share.identity, ()), *resolved.get(share.name, ())]
         if share.identity in unread:
-            known.append(Uncertainty(share.identity, share.name, Omission.UNRENDERED, Fact.SHARE))
+            known.append(
+                Uncertainty(share.identity, share.name, Omission.UNRENDERED, Unknown.SHARE)
+            )
         if not known:
             shares.append(share)
         elif old := former.get(share.identity):
@@ -44,19 +46,26 @@ def _compute_proven(share: Share, old: Share, known: Sequence[Uncertainty], key:
     """Return what all pods or objects of a share count toward a key."""
     facts = {item.fact for item in known}
     count, size = share.count, share.compute_usage(key, 1)
-    if Fact.COUNT in facts:
+    if Unknown.COUNT in facts:
         count = min(count, old.count)
-    if Fact.SIZE in facts or (Fact.KEYS in facts and key not in old.usage):
-        size = min(size, old.compute_usage(key, 1))
+    if Unknown.SIZE in facts or (Unknown.KEYS in facts and key not in old.usage):
+        size = min(size, old.compute_usage(key, 1) + _measure_written_growth(share, old, key))
 
     total = count * size
-    if Fact.SHARE in facts:
+    if Unknown.SHARE in facts:
         return min(total, old.compute_usage(key))
-    if Fact.COPY in facts:
+    if Unknown.COPY in facts:
         # Whichever definition was applied, the share grew by what exceeds the largest.
         largest = max(copy.compute_usage(key) for item in known for copy in item.copies)
         return min(total, old.compute_usage(key) + max(total - largest, 0))
     return total
+
+
+def _measure_written_growth(share: Share, old: Share, key: str) -> int:
+    """Return what a manifest adds to a pod. No knowledge about a sidecar explains that."""
+    if share.written is None or old.written is None:
+        return 0
+    return max(share.written.get(key, ZERO).nanos - old.written.get(key, ZERO).nanos, 0)
 
 
 def _to_quantity(nanos: int) -> Quantity:

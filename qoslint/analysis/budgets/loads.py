@@ -44,6 +44,8 @@ class Share:
     """The same with the namespace."""
     usage: ResourceList
     """The usage of one of them, by key."""
+    written: ResourceList | None = None
+    """The usage of a pod as its manifest has it, before a webhook changes it."""
     count: int = 1
     """Their minimum number."""
     max_count: int = 1
@@ -85,7 +87,7 @@ class Omission(StrEnum):
     ADDITIONS = auto()
 
 
-class Fact(StrEnum):
+class Unknown(StrEnum):
     """What can be unknown about a share."""
 
     SHARE = auto()
@@ -107,11 +109,11 @@ class Uncertainty:
     identity: Hashable
     name: str
     omission: Omission
-    fact: Fact
+    fact: Unknown
     number: int = 0
-    """For `Fact.COPY`, which of the further sizes this stands for."""
+    """For `Unknown.COPY`, which of the further sizes this stands for."""
     copies: Sequence[Share] = field(default=(), compare=False)
-    """For `Fact.COPY`, all the definitions."""
+    """For `Unknown.COPY`, all the definitions."""
 
 
 class Need(NamedTuple):
@@ -341,7 +343,9 @@ def iter_copy_uncertainties(
     """Yield an uncertainty for each further size that the definitions of one share have."""
     sizes = {tuple(share.compute_usage(key) for key in keys) for share in copies}
     for number in range(1, len(sizes)):
-        yield Uncertainty(copies[0].identity, copies[0].name, omission, Fact.COPY, number, copies)
+        yield Uncertainty(
+            copies[0].identity, copies[0].name, omission, Unknown.COPY, number, copies
+        )
 
 
 def _sum_usage(shares: Iterable[Share], key: str) -> int:

@@ -12,10 +12,10 @@ from operator import attrgetter
 
 from qoslint.analysis.budgets.loads import (
     Demand,
-    Fact,
     ObjectShare,
     Omission,
     Uncertainty,
+    Unknown,
     find_lower_bound,
     iter_copy_uncertainties,
 )
@@ -62,12 +62,12 @@ class WrittenObjects:
             ]
             shown = f"{definitions[0].kind} {name}"
             if not copies or name in doubtful:
-                uncertainties.add(Uncertainty(name, shown, Omission.OBJECTS, Fact.SHARE))
+                uncertainties.add(Uncertainty(name, shown, Omission.OBJECTS, Unknown.SHARE))
                 continue
             shares.append(find_lower_bound(copies, copies[0].usage))
             uncertainties.update(iter_copy_uncertainties(copies, copies[0].usage, Omission.OBJECTS))
             if any(map(_has_unknown_usage, definitions)):
-                uncertainties.add(Uncertainty(name, shown, Omission.OBJECTS, Fact.SIZE))
+                uncertainties.add(Uncertainty(name, shown, Omission.OBJECTS, Unknown.SIZE))
         return Demand(shares, frozenset(uncertainties))
 
     def _comes_with(self, obj: KubeObject, quota: KubeObject) -> bool:

@@ -6,15 +6,15 @@ not count if its pods are unknown, or if a kustomization that is not built may s
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from qoslint.analysis.budgets.loads import (
     Demand,
-    Fact,
     Omission,
     PodShare,
     Uncertainty,
+    Unknown,
     find_lower_bound,
     iter_copy_uncertainties,
 )
@@ -44,6 +44,8 @@ class PodUsers(NamedTuple):
     workloads: Sequence[EvaluatedWorkload]
     find_share: Callable[[EvaluatedWorkload], PodShare | Omission | None]
     """The share of a workload, or why it has none. None means that it certainly uses nothing."""
+    shrunk: Container[EvaluatedWorkload]
+    """The workloads whose pod `shrink_cluster` has replaced, and so may be larger."""
 
 
 def build_pod_shares(
@@ -57,16 +59,20 @@ def build_pod_shares(
     for evaluation, workloads in cluster.evaluations:
         pod = remove_assumed_containers(evaluation.effective.pod, evaluation.effective.gaps)
         usage = measure(pod, evaluation.features)
+        written = measure(evaluation.effective.authored, evaluation.features)
         for evaluated in workloads:
             obj = evaluated.workload.object
             target = evaluated.namespace, obj.kind, obj.name
             if evaluated.scaled or target not in cluster.cluster.vertical_scalers:
-                shares[evaluated] = _build_share(evaluated, usage, cluster)
+                shares[evaluated] = _build_share(evaluated, usage, written, cluster)
     return shares
 
 
 def _build_share(
-    evaluated: EvaluatedWorkload, usage: ResourceList, cluster: EvaluatedCluster
+    evaluated: EvaluatedWorkload,
+    usage: ResourceList,
+    written: ResourceList,
+    cluster: EvaluatedCluster,
 ) -> PodShare:
     pods = count_cluster_pods(evaluated, cluster.kubelets)
     return PodShare(
@@ -75,6 +81,7 @@ def _build_share(
         name=name_workload(evaluated),
         label=evaluated.label,
         usage=usage,
+        written=None if evaluated.workload.built else written,
         count=pods.minimum,
         max_count=pods.maximum,
         surge=compute_surge(evaluated.workload.controller, pods.minimum),
@@ -104,8 +111,10 @@ def count_pod_demand(users: PodUsers, keys: Collection[str], cluster: EvaluatedC
     counted = {share.identity for share in replicas}
     for item, share in found.items():
         identity = identify_workload(item)
-        for omission, fact in _iter_unknown_facts(item, share, identity in counted, cluster):
-            uncertainties.add(Uncertainty(identity, name_workload(item), omission, fact))
+        facts = list(_iter_unknown_facts(item, share, identity in counted, cluster))
+        if item in users.shrunk and share and identity in counted:
+            facts.append((Omission.ADDITIONS, Unknown.SIZE))
+        uncertainties.update(Uncertainty(identity, name_workload(item), *fact) for fact in facts)
     finishing = [share for item, share in shares.items() if has_finishing_pods(item)]
     return Demand(replicas, frozenset(uncertainties), alternatives, finishing, jobs, recurring)
 
@@ -169,26 +178,26 @@ def _iter_unknown_facts(
     share: PodShare | Omission | None,
     is_in_sum: bool,
     cluster: EvaluatedCluster,
-) -> Iterator[tuple[Omission, Fact]]:
+) -> Iterator[tuple[Omission, Unknown]]:
     """Yield each reason why a workload may need more than is counted."""
     if share is None:
         return
     if isinstance(share, Omission):
-        yield share, Fact.SHARE
+        yield share, Unknown.SHARE
         return
     if not is_in_sum and not has_finishing_pods(evaluated):
-        yield Omission.ADDITIONS if is_counted(evaluated) else Omission.UNKNOWN, Fact.SHARE
+        yield Omission.ADDITIONS if is_counted(evaluated) else Omission.UNKNOWN, Unknown.SHARE
         return
     if evaluated.workload.object.kind == DAEMON_SET:
-        yield Omission.NODES, Fact.MAXIMUM
+        yield Omission.NODES, Unknown.MAXIMUM
         if not cluster.kubelets or any(item.node.count is None for item in cluster.kubelets):
-            yield Omission.NODES, Fact.COUNT
+            yield Omission.NODES, Unknown.COUNT
     elif evaluated.workload.replicas is None or any(map(_has_unknown_minimum, evaluated.scalers)):
-        yield Omission.UNKNOWN, Fact.COUNT
+        yield Omission.UNKNOWN, Unknown.COUNT
     if any(scaler.max_replicas is None for scaler in evaluated.scalers):
-        yield Omission.UNKNOWN, Fact.MAXIMUM
-    if evaluated.has_unknown_amounts or evaluated.scaled:
-        yield Omission.ADDITIONS, Fact.SIZE
+        yield Omission.UNKNOWN, Unknown.MAXIMUM
+    if evaluated.has_unknown_amounts:
+        yield Omission.ADDITIONS, Unknown.SIZE
 
 
 def _has_unknown_minimum(scaler: HorizontalAutoscaler) -> bool:

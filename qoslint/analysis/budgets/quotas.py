@@ -92,7 +92,7 @@ def iter_quota_loads(evaluated: EvaluatedCluster, names: Iterable[str]) -> Itera
     namespaces = frozenset(names).intersection(quotas)
     if not namespaces:
         return
-    users = _ClusterUsers(shrink_cluster(include_context(evaluated, namespaces)))
+    users = _ClusterUsers(include_context(evaluated, namespaces))
     for name in sorted(namespaces):
         counter = _NamespaceCounter(name, users)
         for obj, quota in quotas[name].items():
@@ -105,11 +105,12 @@ def iter_quota_loads(evaluated: EvaluatedCluster, names: Iterable[str]) -> Itera
 
 
 class _ClusterUsers:
-    """The workloads and objects of a cluster, by namespace."""
+    """The workloads and objects of a cluster, by namespace. Each workload has its smallest pod."""
 
     def __init__(self, evaluated: EvaluatedCluster) -> None:
-        self.evaluated = evaluated
-        self.workloads = group_by(evaluated.workloads, attrgetter("namespace"))
+        self.evaluated = shrink_cluster(evaluated)
+        self.shrunk = set(self.evaluated.workloads).difference(evaluated.workloads)
+        self.workloads = group_by(self.evaluated.workloads, attrgetter("namespace"))
         self.group_objects = cache(self._group_objects)
 
     @cached_property
@@ -158,7 +159,7 @@ class _NamespaceCounter:
 
     def _count_pods(self, obj: KubeObject, quota: ResourceQuota, keys: Collection[str]) -> Demand:
         find_share = partial(_find_share, obj, quota, self._users)
-        users = PodUsers(self._pods.list_users(obj), find_share)
+        users = PodUsers(self._pods.list_users(obj), find_share, self._users.shrunk)
         return count_pod_demand(users, keys, self._users.evaluated)
 
     @cached_property
@@ -197,7 +198,7 @@ def iter_possible_loads(evaluated: EvaluatedCluster) -> Iterator[QuotaLoad]:
     namespaces = {i.namespace for i in evaluated.workloads if _list_possible(i, evaluated)}
     if not namespaces:
         return
-    users = _ClusterUsers(shrink_cluster(include_context(evaluated, frozenset(namespaces))))
+    users = _ClusterUsers(include_context(evaluated, frozenset(namespaces)))
     loads: dict[tuple[str, KubeObject], tuple[ResourceQuota, list[PodShare]]] = {}
     for item in filter_uniquely_defined(filter(is_counted, users.evaluated.workloads)):
         for obj in _list_possible(item, evaluated):

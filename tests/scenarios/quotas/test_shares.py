@@ -365,6 +365,29 @@ def test_pods_that_only_became_known_block_nothing(history, before, after, expec
     assert judge(history, [ROOM, RUNNING, *before], [ROOM, RUNNING, *after]) == [expected]
 
 
+def build_namespace(**labels):
+    return build_object("Namespace", "shop", None) | {
+        "metadata": {"name": "shop", "labels": labels}
+    }
+
+
+MESH = build_namespace(**{"istio-injection": "enabled"})
+
+
+@pytest.mark.parametrize("namespace", [MESH, build_namespace()])
+@pytest.mark.parametrize("request_", ["2500m", "3"])
+def test_an_unknown_sidecar_excuses_no_larger_request(history, namespace, request_):
+    def build_web(cpu):
+        limits = {"cpu": "3", "memory": "1Gi"}
+        return build_workload("web", replicas=2, requests=limits | {"cpu": cpu}, limits=limits)
+
+    quota = build_quota({"requests.cpu": 4})
+    before, after = [quota, MESH, build_web("1")], [quota, namespace, build_web(request_)]
+    assert judge(history, before, after) == ["error"]
+    [shown] = explain_quotas(history)
+    assert bool(shown["notCounted"]) == (namespace is MESH)
+
+
 def test_writing_out_a_size_does_not_excuse_more_claims(history):
     quota = build_quota({CLAIMS: 3})
     before, after = build_store("db", 2, "${SIZE}"), build_store("db", 9, "1Gi")

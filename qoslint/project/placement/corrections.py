@@ -245,9 +245,10 @@ class Corrections:
 
     @cached_property
     def _workload_sources(self) -> set[Route]:
-        """The sources that have a workload, or may have one in a part that is not loaded."""
+        """The sources that have a workload, or may have one that is not loaded or rendered."""
         inventory = self._state.inventory
         routes = {item.route for item in inventory.items if item.workloads}
+        routes |= {target.route for target in self._plan.targets if target.reason}
         return set(map(get_source, routes | inventory.skipped_routes))
 
     @cached_property

@@ -193,3 +193,10 @@ def test_replaced_kustomization_is_no_gap(history):
     files = make_bootstrap(EACH_FILE) | {"clusters/eu/remote.yaml": flux("more", "more")}
     history.commit(files | {"more/a.yaml": sized_pod("more")})
     assert history.status("check", "--require-complete") == 0
+
+
+def test_kustomization_that_is_not_built_is_not_called_unreached(history):
+    remote = "resources:\n- https://example.org/base.git//deploy?ref=v1\n"
+    history.commit({"tool/kustomization.yaml": remote, "web/web.yaml": sized_pod("web")})
+    text = " ".join(history.run("check", "-v").output.split())
+    assert "1 kustomization that is not built" in text

@@ -438,3 +438,16 @@ def test_a_limit_range_gets_no_cluster_without_pods(history):
     text = " ".join(run(history, "clusters", "-v").split())
     assert "together with the pods that it applies to" in text
     assert re.findall(r"paths: \[(.*?)\]", text) == ["web/web.yaml"]
+
+
+def test_a_source_whose_pods_are_not_rendered_gets_a_cluster(history):
+    other = flux("remote", "apps").replace("name: flux-system}", "name: other}")
+    files = {
+        "platform/kustomization.yaml": "resources: [limits.yaml, remote.yaml]",
+        "platform/limits.yaml": LIMITS,
+        "platform/remote.yaml": other,
+    }
+    history.commit(files | {"web/web.yaml": sized_pod("web")})
+    text = " ".join(run(history, "clusters", "-v").split())
+    assert "together with the pods that it applies to" not in text
+    assert "platform" in re.findall(r"paths: \[(.*?)\]", text)

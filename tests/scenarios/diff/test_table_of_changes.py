@@ -54,6 +54,15 @@ spec:
     requests:
       storage: %s
 """
+NO_SERVICES = QUOTA.replace("limits.memory: 2Gi", "services: 0")
+SERVICE = f"""\
+{NO_SERVICES}---
+apiVersion: v1
+kind: Service
+metadata: {{name: web, namespace: shop}}
+spec:
+  ports: [{{port: 80}}]
+"""
 LIMIT_RANGE = """\
 apiVersion: v1
 kind: LimitRange
@@ -118,10 +127,18 @@ ROWS = {
         **in_each_layout("syntax", "QOS901", SIZED.replace("cpu: 1", "cpu: [1", 1)),
         **in_each_layout("rejection", "QOS201", SIZED.replace("1Gi", "2Gi", 1)),
     },
-    "Makes replicas or volume claims outgrow a quota": {
+    "Gives a volume claim a size that the API server refuses": {
+        f"size, {layout}": (write(SIZED, CLAIM % "1Gi"), write(SIZED, CLAIM % "1GB"), "QOS702")
+        for layout, write in LAYOUTS.items()
+    },
+    "Makes replicas, volume claims or objects such as Services outgrow a quota": {
         **in_each_layout("quota", "QOS803", LARGER, other=QUOTA),
         **{
             f"claim, {layout}": (write(SIZED, CLAIM % "1Gi"), write(SIZED, CLAIM % "3Gi"), "QOS803")
+            for layout, write in LAYOUTS.items()
+        },
+        **{
+            f"service, {layout}": (write(SIZED, NO_SERVICES), write(SIZED, SERVICE), "QOS803")
             for layout, write in LAYOUTS.items()
         },
     },

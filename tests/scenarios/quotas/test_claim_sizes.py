@@ -1,10 +1,11 @@
 """Claims and claim templates whose size the API server or a LimitRange rejects."""
 
+import io
 import json
 
 import pytest
-import yaml
 from click.testing import CliRunner
+from ruamel.yaml import YAML
 
 from qoslint.cli.main import cli
 from tests.builders import build_object
@@ -21,6 +22,14 @@ from tests.scenarios.quotas.builders import (
 
 RULES = ("QOS203", "QOS213", "QOS702")
 CHART = {"chart/Chart.yaml": "apiVersion: v2\nname: shop\nversion: 1.0.0\n"}
+
+
+def dump_block(obj):
+    """Return YAML with one field on each line, so that a finding's line shows its field."""
+    writer, text = YAML(typ="safe", pure=True), io.StringIO()
+    writer.default_flow_style = False
+    writer.dump(obj, text)
+    return text.getvalue()
 
 
 def build_prometheus(size, key="volumeClaimTemplate"):
@@ -89,7 +98,7 @@ def without_requests(obj):
 @pytest.mark.parametrize("owner", OWNERS)
 @pytest.mark.parametrize(("size", "rule"), [("25GB", "QOS702"), (0, "QOS213"), ("-1Gi", "QOS213")])
 def test_rejected_size_is_an_error_at_its_line(history, owner, size, rule):
-    history.commit({"db.yaml": yaml.safe_dump(OWNERS[owner](size))})
+    history.commit({"db.yaml": dump_block(OWNERS[owner](size))})
     [(found, severity, _, line)] = check(history)
     assert (found, severity, line.partition(": ")[2]) == (rule, "error", str(size))
 
@@ -154,11 +163,13 @@ def test_pod_with_a_rejected_claim_is_still_checked(history):
 
 
 def test_suggested_size_is_accepted(history):
-    history.commit({"db.yaml": yaml.safe_dump(build_claim("db", "25GB"))})
+    history.commit({"db.yaml": dump_block(build_claim("db", "25GB"))})
     assert "Did you mean 25Gi or 25G?" in history.run("check").output
-    history.commit({"db.yaml": yaml.safe_dump(build_claim("db", "25 Gi"))})
+    history.commit({"db.yaml": dump_block(build_claim("db", "25 Gi"))})
     history.run("check", "--fix")
-    assert yaml.safe_load((history.root / "db.yaml").read_text()) == build_claim("db", "25Gi")
+    assert YAML(typ="safe").load((history.root / "db.yaml").read_text()) == build_claim(
+        "db", "25Gi"
+    )
 
 
 def write_chart(size, values, owner="claim"):
@@ -168,7 +179,7 @@ def write_chart(size, values, owner="claim"):
         **CHART,
         "chart/values.yaml": values,
         "chart/templates/web.yaml": web,
-        "chart/templates/db.yaml": yaml.safe_dump(OWNERS[owner]("SIZE")).replace("SIZE", size),
+        "chart/templates/db.yaml": dump_block(OWNERS[owner]("SIZE")).replace("SIZE", size),
         "limits.yaml": dump(build_limit_range(min="10Gi", max="20Gi")),
     }
 
@@ -226,12 +237,12 @@ def test_patch_that_replaces_the_templates_gets_the_finding(history):
         templates = [{"metadata": {"name": "data"}, "spec": spec}]
         patch = build_object("StatefulSet", "db", "shop", "apps/v1")
         return {
-            "prod/class.yaml": yaml.safe_dump(patch | {"spec": {"volumeClaimTemplates": templates}})
+            "prod/class.yaml": dump_block(patch | {"spec": {"volumeClaimTemplates": templates}})
         }
 
     files = {
         "base/kustomization.yaml": "resources: [db.yaml]\n",
-        "base/db.yaml": yaml.safe_dump(build_store("db", 1, "5Gi")),
+        "base/db.yaml": dump_block(build_store("db", 1, "5Gi")),
         "prod/kustomization.yaml": "resources: [../base]\npatches: [path: class.yaml]\n",
     }
     history.commit(files | write_patch({"storageClassName": "fast"}))
@@ -247,7 +258,7 @@ def test_finding_is_in_the_kustomize_patch(history, size, rule):
     def write_patch(size):
         spec = {"resources": {"requests": {"storage": size}}}
         patch = build_object("PersistentVolumeClaim", "db", spec=spec)
-        return {"overlays/prod/size.yaml": yaml.safe_dump(patch)}
+        return {"overlays/prod/size.yaml": dump_block(patch)}
 
     files = {
         "base/kustomization.yaml": "resources: [all.yaml]\n",
@@ -433,7 +444,7 @@ def test_old_error_does_not_block_the_removal_of_its_application(history):
 
 
 def test_printed_suppression_accepts_a_claim_that_exists(history):
-    claim = yaml.safe_dump(build_claim("db", "25Gi"))
+    claim = dump_block(build_claim("db", "25Gi"))
     assert judge_change(history, LIMITS, {"db.yaml": claim}) == BLOCKED
     comment = "# qoslint: ignore[QOS203] REASON"
     assert comment in history.run("check", "--staged").output

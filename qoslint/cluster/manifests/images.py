@@ -1,0 +1,13 @@
+"""What the name of a container's image says about its pod."""
+
+from __future__ import annotations
+
+import re
+
+_PAUSE_IMAGE = re.compile(r"(.*/)?pause(-[a-z0-9]+)?(:[^/@]*)?(@.*)?")
+"""`registry.k8s.io/pause:3.10`, from any registry, also with a suffix such as `-amd64`."""
+
+
+def is_pause_image(image: object) -> bool:
+    """Return whether an image only sleeps, as in the pods that keep room on a node for others."""
+    return isinstance(image, str) and _PAUSE_IMAGE.fullmatch(image) is not None

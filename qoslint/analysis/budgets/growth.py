@@ -15,7 +15,7 @@ from operator import attrgetter
 from qoslint.analysis.budgets.loads import Demand, Omission, Share, Uncertainty, Unknown
 from qoslint.core.grouping import group_by
 from qoslint.k8s.api.pod import ResourceList
-from qoslint.k8s.api.quantity import ZERO, Quantity, QuantityFormat, quantity_from_nanos
+from qoslint.k8s.api.quantity import ZERO, QuantityFormat, quantity_from_nanos
 
 
 def keep_base_figures(head: Demand, base: Demand, unread: Container[Hashable]) -> Demand:
@@ -36,22 +36,29 @@ def keep_base_figures(head: Demand, base: Demand, unread: Container[Hashable]) -
         if not known:
             shares.append(share)
         elif old := former.get(share.identity):
-            totals = ((key, _compute_proven(share, old, known, key)) for key in share.usage)
-            usage = ResourceList((key, _to_quantity(total)) for key, total in totals)
-            shares.append(replace(share, usage=usage, count=1, max_count=1))
+            shares.append(_reduce_share(share, old, known))
     return Demand(shares)
+
+
+def _reduce_share(share: Share, old: Share, known: Sequence[Uncertainty]) -> Share:
+    """Spread the proven totals over the pods or objects, since a node holds only whole pods."""
+    if any(item.fact is Unknown.COUNT for item in known):
+        share = replace(share, count=min(share.count, old.count))
+    usage = {}
+    for key in share.usage:
+        size = _compute_proven(share, old, known, key) // max(share.count, 1)
+        usage[key] = quantity_from_nanos(size, QuantityFormat.DECIMAL_SI)
+    return replace(share, usage=ResourceList(usage), max_count=share.count)
 
 
 def _compute_proven(share: Share, old: Share, known: Sequence[Uncertainty], key: str) -> int:
     """Return what all pods or objects of a share count toward a key."""
     facts = {item.fact for item in known}
-    count, size = share.count, share.compute_usage(key, 1)
-    if Unknown.COUNT in facts:
-        count = min(count, old.count)
+    size = share.compute_usage(key, 1)
     if Unknown.SIZE in facts or (Unknown.KEYS in facts and key not in old.usage):
         size = min(size, old.compute_usage(key, 1) + _measure_written_growth(share, old, key))
 
-    total = count * size
+    total = share.count * size
     if Unknown.SHARE in facts:
         return min(total, old.compute_usage(key))
     if Unknown.COPY in facts:
@@ -66,7 +73,3 @@ def _measure_written_growth(share: Share, old: Share, key: str) -> int:
     if share.written is None or old.written is None:
         return 0
     return max(share.written.get(key, ZERO).nanos - old.written.get(key, ZERO).nanos, 0)
-
-
-def _to_quantity(nanos: int) -> Quantity:
-    return quantity_from_nanos(nanos, QuantityFormat.DECIMAL_SI)

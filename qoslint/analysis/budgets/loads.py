@@ -85,6 +85,11 @@ class Omission(StrEnum):
     OBJECTS = auto()
     NODES = auto()
     ADDITIONS = auto()
+    UNSCHEDULABLE = auto()
+    """It fits on no declared node, even alone."""
+    WAITING = auto()
+    """It is meant to wait, or the default scheduler does not place it."""
+    UNDEPLOYED = auto()
 
 
 class Unknown(StrEnum):

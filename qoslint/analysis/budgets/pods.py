@@ -166,6 +166,8 @@ def _find_smallest(shares: Sequence[PodShare], keys: Collection[str]) -> PodShar
     The bound has the fewest pods, each with the least of each key. If the workload were left out
     instead, an edit that lowers one of its amounts could raise the total.
     """
+    if len(shares) == 1:
+        return shares[0]
     least = {key: min(share.compute_usage(key) for share in shares) for key in keys}
     for share in shares:
         if all(share.compute_usage(key) == amount for key, amount in least.items()):

@@ -148,10 +148,18 @@ class NodeProfile:
     approximate: MemoryApproximation | None = None
     count: int | None = None
     """The number of such nodes. None if unspecified."""
+    max_count: int | None = None
+    """The most nodes that the pool can have. None if unspecified."""
     has_all_labels: bool = True
     """False if the node may have any other label, as when --node names only an instance type."""
     has_other_profiles: bool = False
     """Whether its cluster declares further profiles, even if `--node` selects only this one."""
+    lacks_other_profiles: bool = field(default=False, compare=False)
+    """Whether `--node` leaves out some of those."""
+    is_for_any_cluster: bool = field(default=True, compare=False)
+    """False if an entry of `clusters` lists it."""
+    stated_capacity: frozenset[str] = field(default=frozenset(), compare=False)
+    """The resources whose capacity the user states, rather than a preset or a default."""
     is_generic: bool = False
     """Whether the node is only assumed, because its cluster has no profile."""
     own_kubelet_fields: frozenset[str] | None = field(default=None, compare=False)
@@ -164,6 +172,11 @@ class NodeProfile:
     def is_left_to_preset(self, names: Iterable[str]) -> bool:
         """Return whether a preset decides all of these kubelet fields, even by omitting them."""
         return self.own_kubelet_fields is not None and self.own_kubelet_fields.isdisjoint(names)
+
+    @property
+    def bound(self) -> int | None:
+        """The most nodes that the pool can have or, if that is unspecified, has today."""
+        return self.max_count or self.count
 
     @property
     def memory_bytes(self) -> int:
@@ -219,6 +232,8 @@ def parse_node_profile(
         if name in declared and quantity.nanos > declared[name].nanos:
             upper_bound = f"node's capacity of {data['capacity'][name]!r}"
             raise ProfileError(("daemons", name), f"must be at most the {upper_bound}")
+    if "maxCount" in data and data["maxCount"] < data.get("count", 0):
+        raise ProfileError(("maxCount",), f"must be at least the count of {data['count']}")
     _check_kubelet_fields(data.get("kubelet", {}))
     profile_fields = build_kubelet_fields(ref, data.get("kubelet", {}), "kubelet")
     if MAX_PODS in data:
@@ -239,6 +254,7 @@ def parse_node_profile(
         pods=tuple(build_pod_selector(entry) for entry in data.get("pods", ())),
         approximate=_parse_approximation(data, capacity) if "approximate" in data else None,
         count=data.get("count"),
+        max_count=data.get("maxCount"),
     )
 
 

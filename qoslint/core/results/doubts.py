@@ -34,6 +34,8 @@ class DoubtKind(Enum):
     ASSUMED_VERSION = auto()
     NO_PODS = auto()
     """The workload is suspended or scaled to zero, so no pod reaches the quota."""
+    LARGER_NODES = auto()
+    """There may be more nodes than the configuration says, or they may hold more."""
 
 
 class Doubt(NamedTuple):

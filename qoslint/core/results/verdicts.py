@@ -34,7 +34,7 @@ class Fault(Enum):
     RESOURCES = auto()
     """An error in a request, a limit, a priority or a node."""
     QUOTA = auto()
-    """A change makes the replicas of a namespace exceed a quota."""
+    """A change makes replicas, claims or objects exceed a quota or the nodes."""
     INVALID_OBJECT = auto()
     """Any other reason for which the API server rejects an object."""
     BROKEN_INPUT = auto()
@@ -371,6 +371,8 @@ def _find_maximum(deployment_status: DeploymentStatus, evidence: Evidence) -> Se
 
 def _can_explain(doubt: Doubt, fault: Fault) -> bool:
     if fault in RENDER_FAULTS or doubt.kind in (DoubtKind.ASSUMED_VERSION, DoubtKind.NO_PODS):
+        return True
+    if doubt.kind is DoubtKind.LARGER_NODES:
         return True
     if doubt.kind in (DoubtKind.EXISTING_OBJECT, DoubtKind.UNSET_VALUE):
         return fault is Fault.INVALID_OBJECT

@@ -158,7 +158,7 @@ class EditFinder:
             yield self._find_upgrade_edit(obj)
             fields = (item for item in self._diff_object(obj) if _is_relevant(item, violation))
             yield from self._iter_closest_edits(violation, fields)
-            if violation.exceeded_quota and self._is_added(obj):
+            if violation.is_about_budget and self._is_added(obj):
                 name = FieldRef(obj, ("metadata", "name"))
                 yield self._find_ref_edit(RevisionRef(RevisionSide.HEAD, name))
         if isinstance(failure := _get_document(violation.ref.object, self._head), InvalidDocument):

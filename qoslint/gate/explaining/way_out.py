@@ -1,4 +1,4 @@
-"""How the author accepts a lost setting or an exceeded quota on purpose.
+"""How the author accepts a lost setting or an exceeded budget on purpose.
 
 A comment on the reported line usually does that. A line in a string, such as an inline patch,
 cannot have one, so the comment goes on a key above it. The parser of comments shows which key.
@@ -49,7 +49,7 @@ def _may_be_accepted(group: Sequence[Violation], head: ProjectState) -> bool:
         return False
     errors = (item for item in group if item.severity is Severity.ERROR)
     return any(
-        item.lost or item.exceeded_quota or item.baseline_state or item.may_be_deliberate
+        item.lost or item.is_about_budget or item.baseline_state or item.may_be_deliberate
         for item in errors
     )
 

@@ -1,0 +1,75 @@
+"""What only one pod on a node can have: a host port, or the absence of its own replicas.
+
+Each is a key of which a node has one, and a pod needs one. So the sums that find too little memory
+also find three replicas with a host port on two nodes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Self
+
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.manifests.selectors import matches_labels, parse_label_selector
+from qoslint.cluster.nodes.placement import HOSTNAME_LABEL
+from qoslint.core.fields import Fields, as_list, get_field, get_str, iter_mappings
+
+_REQUIRED_TERMS = ("affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution")
+_ANY_ADDRESS = ("", "0.0.0.0")
+
+
+class ExclusiveKey(str):
+    """A phrase such as `host port 80/TCP`, which is equal for the pods that exclude each other."""
+
+    spans_revisions: bool
+    """Whether an old pod also excludes the pod that replaces it."""
+
+    def __new__(cls, phrase: str, *, spans_revisions: bool = True) -> Self:
+        """Store the phrase."""
+        self = super().__new__(cls, phrase)
+        self.spans_revisions = spans_revisions
+        return self
+
+
+def iter_exclusive_keys(evaluated: EvaluatedWorkload) -> Iterator[ExclusiveKey]:
+    """Yield what each pod of a workload needs for itself on its node."""
+    spec = evaluated.workload.pod_spec
+    yield from _iter_host_ports(spec)
+    terms = iter_mappings(get_field(spec, *_REQUIRED_TERMS))
+    own = [term for term in terms if _repels_own_pods(term, evaluated)]
+    if own and evaluated.workload.object.metadata.get("name"):
+        # With `matchLabelKeys`, as for `pod-template-hash`, a term may select only one revision.
+        spans_revisions = any(not term.get("matchLabelKeys") for term in own)
+        phrase = f"the anti-affinity of {evaluated.label}"
+        yield ExclusiveKey(phrase, spans_revisions=spans_revisions)
+
+
+def _iter_host_ports(spec: Fields) -> Iterator[ExclusiveKey]:
+    """Follow `pkg/scheduler/util/utils.go GetHostPorts` (v1.34).
+
+    A port on one address also conflicts with the same port on all of them. That is not counted.
+    """
+    inits = iter_mappings(spec.get("initContainers"))
+    sidecars = (item for item in inits if item.get("restartPolicy") == "Always")
+    # `pkg/apis/core/v1/defaults.go defaultHostNetworkPorts`
+    field = "containerPort" if spec.get("hostNetwork") is True else "hostPort"
+    for container in (*iter_mappings(spec.get("containers")), *sidecars):
+        for port in iter_mappings(container.get("ports")):
+            number, address = port.get(field), get_str(port, "hostIP")
+            if type(number) is int and number > 0:
+                place = "" if address in _ANY_ADDRESS else f" on {address}"
+                protocol = get_str(port, "protocol") or "TCP"
+                yield ExclusiveKey(f"host port {number}/{protocol}{place}")
+
+
+def _repels_own_pods(term: Fields, evaluated: EvaluatedWorkload) -> bool:
+    """Follow `pkg/scheduler/framework/types.go AffinityTerm.Matches` (v1.34), for one hostname."""
+    if term.get("topologyKey") != HOSTNAME_LABEL or term.get("mismatchLabelKeys"):
+        return False
+    namespaces, namespace_selector = as_list(term.get("namespaces")), term.get("namespaceSelector")
+    has_default_namespace = not namespaces and namespace_selector is None
+    if not (has_default_namespace or namespace_selector == {} or evaluated.namespace in namespaces):
+        return False
+    selector = term.get("labelSelector")
+    requirements = parse_label_selector(selector) if isinstance(selector, dict) else None
+    return requirements is not None and matches_labels(requirements, evaluated.workload.pod_labels)

@@ -1,0 +1,230 @@
+"""The problems of QOS815: each proof of `nodes.py` in words, at the line to edit."""
+
+from __future__ import annotations
+
+from collections.abc import Container, Iterator, Sequence
+
+from qoslint.analysis.budgets.amounts import format_total
+from qoslint.analysis.budgets.exclusive import ExclusiveKey
+from qoslint.analysis.budgets.node_shares import COMMON_RESOURCES, NodeShare
+from qoslint.analysis.budgets.nodes import (
+    BlockedPods,
+    NodeLoad,
+    choose_scarcest_key,
+    compute_node_loads,
+)
+from qoslint.analysis.scheduling import find_largest_request
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.wording import format_resource_name
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.core.fields import get_field
+from qoslint.core.results.findings import (
+    OBJECT,
+    BuiltinProblem,
+    FieldRef,
+    FullNodes,
+    ObjectId,
+    Problem,
+    RelatedField,
+)
+from qoslint.core.text import format_count, join_truncated
+from qoslint.k8s.api.pod import is_hugepage
+from qoslint.k8s.kubelet.allocatable import PODS
+
+_MAX_RELATED = 3
+
+
+def iter_node_problems(whole: EvaluatedCluster) -> Iterator[Problem]:
+    """Yield the problems of a cluster, each at a workload that is checked."""
+    loads = compute_node_loads(whole)
+    checked = {item.workload.object for item in whole.workloads}
+    for load in loads.excesses.values():
+        yield from _report_excess(load, checked, whole.cluster)
+    for load, blocked in loads.stalled_updates:
+        if blocked.share.object in checked:
+            yield _report_stalled_update(load, blocked)
+    for load, blocked in loads.capped_autoscalers:
+        if blocked.share.object in checked:
+            yield _report_capped_autoscaler(load, blocked, whole.cluster)
+
+
+def _report_excess(
+    load: NodeLoad, checked: Container[KubeObject], cluster: Cluster
+) -> Iterator[Problem]:
+    key, users = _list_largest_users(load)
+    largest = next((share for share in users if share.object in checked), None)
+    if largest is None:
+        return
+    advice = [_suggest_less(key, users), _suggest_more(load, key)]
+    if largest.count > 1 and not largest.is_daemon:
+        fitting = largest.count + load.count_spare_pods(largest, largest.usage).spare
+        if 0 < fitting < largest.count:
+            pods = f"{fitting} of the {largest.count} pods of {largest.label}"
+            advice.insert(0, f"The nodes have room for at most {pods} beside the others.")
+    yield BuiltinProblem(
+        _locate_share(largest, key, cluster),
+        f"The pods on {load.budget.label} cannot all run: {describe_excess(load)}.",
+        _relate_profiles(load),
+        object_label=largest.label,
+        help=" ".join(advice),
+        contributors=_list_contributors([*users, *load.shares]),
+        full_nodes=FullNodes(load.profiles),
+    )
+
+
+def _list_largest_users(load: NodeLoad) -> tuple[str, list[NodeShare]]:
+    """Return the key of the proof, and the shares that it counts, the largest first."""
+    least = 1
+    if load.shortfalls:
+        key = choose_scarcest_key(load)
+    else:
+        assert load.missing_slots is not None
+        _, _, key, least, share = load.missing_slots
+        if share:
+            return "", [share]
+    users = [i for i in load.shares if i.count and i.compute_usage(key, 1) >= least]
+    return key, sorted(users, key=lambda share: -share.compute_usage(key))
+
+
+def describe_excess(load: NodeLoad) -> str:
+    """Return a clause with the figures of the proof. If both hold, it is that of the sum."""
+    nodes = _describe_nodes(load)
+    have, hold = ("has", "holds") if load.size == 1 else ("have", "hold")
+    if load.shortfalls:
+        key = choose_scarcest_key(load)
+        needed = format_total(load.demand.get_need(key).minimum, key)
+        limit = format_total(load.budget.limits[key].nanos, key)
+        if isinstance(key, ExclusiveKey):
+            return f"{key} allows only one of {needed} pods on a node, and {nodes} {hold} {limit}"
+        if key == PODS:
+            return f"there are at least {needed} pods, and {nodes} {hold} {limit}"
+        resource = format_resource_name(key)
+        return f"they request at least {needed} of {resource}, and {nodes} {have} {limit}"
+    assert load.missing_slots is not None
+    pods, slots, key, size, share = load.missing_slots
+    if share:
+        subject = f"{share.label} has {format_count(pods, 'pod')}"
+    else:
+        amount = f"at least {format_total(size, key)} of {format_resource_name(key)}"
+        subject = f"{pods} of them request {amount} each" if pods > 1 else f"one requests {amount}"
+    return f"{subject}, and {nodes} {hold} at most {format_count(slots, 'such pod')}"
+
+
+def _describe_nodes(load: NodeLoad) -> str:
+    """Return a phrase such as `its 2 nodes`, which says whether the number is a maximum."""
+    nodes = format_count(load.size, "node")
+    if not load.has_maximum and all(i.size == i.node.count for i in load.pools.values()):
+        return f"today's {nodes}"
+    return f"{'its' if len(load.pools) == 1 else 'their'} {nodes}"
+
+
+def _suggest_less(key: str, users: Sequence[NodeShare]) -> str:
+    if isinstance(key, ExclusiveKey) or key in ("", PODS):
+        pods = join_truncated([f"{share.count} for {share.label}" for share in users])
+        return f"Reduce the number of pods: {pods}."
+    sizes = [
+        f"{share.count} x {format_total(share.compute_usage(key, 1), key)} for {share.label}"
+        for share in users
+    ]
+    return f"Reduce the replicas or the requests: {join_truncated(sizes)}."
+
+
+def _suggest_more(load: NodeLoad, key: str) -> str:
+    """Say how to correct the profiles, in case the real nodes hold more."""
+    field = "raise maxCount" if load.has_maximum else "state their maximum as maxCount"
+    advice = f"If there can be more nodes, {field}, or declare the other pool."
+    return " ".join((advice, *_suggest_capacity(key)))
+
+
+def _suggest_capacity(key: str) -> Iterator[str]:
+    if key == PODS:
+        yield "If a node can run more pods, state its maxPods."
+    elif key and not (isinstance(key, ExclusiveKey) or key in COMMON_RESOURCES or is_hugepage(key)):
+        yield "If pods share a device, declare the amount that the node advertises."
+
+
+def _report_stalled_update(load: NodeLoad, blocked: BlockedPods) -> Problem:
+    share = blocked.share
+    surge = "its surge pod" if share.surge.pods == 1 else f"its {share.surge.pods} surge pods"
+    remedy = share.surge.remedy
+    if share.evaluated.workload.controller.kind == "Deployment":
+        remedy += ", or use the strategy Recreate. Either stops a pod before its successor is ready"
+    return BuiltinProblem(
+        _locate_field(share.evaluated.workload.controller, "strategy", "replicas"),
+        f"{OBJECT} cannot be updated while the other pods run: "
+        f"{_describe_lack(load, blocked.key)} for {surge}.",
+        _relate_profiles(load),
+        object_label=share.label,
+        group_key=f"updates on {load.budget.label}",
+        help=" ".join((f"Make room on the nodes, or {remedy}.", *_suggest_capacity(blocked.key))),
+        contributors=_list_contributors([share, *load.shares]),
+        full_nodes=FullNodes(load.profiles, is_rollout=True),
+    )
+
+
+def _report_capped_autoscaler(load: NodeLoad, blocked: BlockedPods, cluster: Cluster) -> Problem:
+    share = blocked.share
+    (scaler,) = share.scalers
+    obj, most = scaler.object, share.count + blocked.spare
+    is_checked = not obj.is_under(cluster.context_paths)
+    label = f"{obj.kind} {cluster.qualified_name(obj)}"
+    remedy = f"Lower the maximum replicas to {most} or less" if most else "Make room on the nodes"
+    return Problem(
+        obj.field_ref(scaler.max_path) if is_checked else _locate_field(share.object, "replicas"),
+        f"{label} cannot scale {share.label} to {format_count(share.max_count, 'pod')}: "
+        f"{_describe_lack(load, blocked.key)} for more than {most}.",
+        _relate_profiles(load),
+        object_label=label if is_checked else share.label,
+        help=f"{remedy}. {_suggest_more(load, blocked.key)}",
+        contributors=_list_contributors([share, *load.shares]),
+    )
+
+
+def _describe_lack(load: NodeLoad, key: str) -> str:
+    """Return a clause that `for its surge pod` can follow."""
+    nodes = load.budget.label
+    if isinstance(key, ExclusiveKey):
+        return f"{key} leaves no node of {nodes}"
+    what = "room" if key in ("", PODS) else format_resource_name(key)
+    return f"no node of {nodes} has enough {what} left"
+
+
+def _relate_profiles(load: NodeLoad) -> tuple[RelatedField, ...]:
+    related = []
+    for pool in list(load.pools.values())[:_MAX_RELATED]:
+        node = pool.node
+        field, bound = ("maxCount", "at most ") if node.max_count else ("count", "")
+        ref = FieldRef(node.ref.object, (*node.ref.path, field))
+        related.append(
+            RelatedField(ref, f"{node.name} has {bound}{format_count(pool.size, 'node')}")
+        )
+    return tuple(related)
+
+
+def _locate_share(share: NodeShare, key: str, cluster: Cluster) -> FieldRef:
+    """Point at the number of pods if there are several, and otherwise at the request."""
+    is_request = key and key != PODS and not isinstance(key, ExclusiveKey)
+    if is_request and (share.count == 1 or share.is_daemon or share.evaluated.workload.built):
+        return share.evaluated.quantity_ref(find_largest_request(share.pod, key))
+    for scaler in share.scalers:
+        if not scaler.object.is_under(cluster.context_paths):
+            return _locate_field(scaler.object, "minReplicas", "minReplicaCount")
+    return _locate_field(share.evaluated.workload.controller, "replicas")
+
+
+def _locate_field(obj: KubeObject, *names: str) -> FieldRef:
+    """Point at the first of some fields of `spec` that an object has, or else at its name."""
+    for name in names:
+        if get_field(obj.data, "spec", name) is not None:
+            return obj.field_ref(("spec", name))
+    return obj.field_ref(("metadata", "name"))
+
+
+def _list_contributors(shares: Sequence[NodeShare]) -> tuple[ObjectId, ...]:
+    """Return the objects that state the size and the number of some pods."""
+    objects: list[KubeObject] = []
+    for share in shares:
+        objects += share.object, share.evaluated.workload.controller
+        objects += (scaler.object for scaler in share.scalers)
+    return tuple(obj.id for obj in dict.fromkeys(objects))

@@ -1,0 +1,345 @@
+"""The loads on sets of node profiles, and the proofs that their pods cannot all run.
+
+A set counts the pods that can run nowhere else, and a pod of each DaemonSet on each of its nodes.
+With three nodes of 4Gi, there are two proofs:
+
+    7 x 2Gi       by the sum     14Gi is more than 12Gi
+    4 x 2560Mi    by the slots   10Gi is less, but a node holds only one pod of that size
+
+Nothing is packed, so pods that pass both may still not fit. Both follow from
+`pkg/scheduler/framework/plugins/noderesources/fit.go fitsRequest` (v1.34). All amounts are in
+billionths of their unit.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from fractions import Fraction
+from functools import cached_property
+from itertools import chain
+from operator import attrgetter
+from typing import NamedTuple, cast
+
+from qoslint.analysis.budgets.exclusive import ExclusiveKey
+from qoslint.analysis.budgets.loads import Budget, Demand, Load, Share
+from qoslint.analysis.budgets.node_shares import (
+    COMMON_RESOURCES,
+    ONE,
+    NodeShare,
+    count_node_demand,
+    find_obstacle,
+)
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.nodes.kubelet import Kubelet
+from qoslint.cluster.nodes.profile import NodeProfile
+from qoslint.core.grouping import group_by
+from qoslint.core.run_cache import cache_for_run
+from qoslint.core.text import join_truncated
+from qoslint.eviction.preemption import NEVER, can_preempt
+from qoslint.k8s.api.pod import CPU, MEMORY, Pod, ResourceList
+from qoslint.k8s.api.quantity import ZERO, QuantityFormat, quantity_from_nanos
+from qoslint.k8s.kubelet.allocatable import PODS
+
+
+class Pool(NamedTuple):
+    """A number of nodes of one profile."""
+
+    kubelet: Kubelet
+    size: int
+
+    @property
+    def node(self) -> NodeProfile:
+        """The profile."""
+        return self.kubelet.node
+
+    def get_allocatable(self, key: str) -> int | None:
+        """Return the most that one node has of a key, or None if that is unknown."""
+        if isinstance(key, ExclusiveKey):
+            return ONE.nanos
+        amount = self.kubelet.max_allocatable.get(key, None if key in COMMON_RESOURCES else ZERO)
+        return None if amount is None else amount.nanos
+
+
+class Slots(NamedTuple):
+    """How many pods of some kind there are, and how many of them the nodes hold at most."""
+
+    pods: int
+    slots: int
+    key: str = ""
+    size: int = 0
+    """The pods are those that request at least this much of `key`, or else those of `share`."""
+    share: NodeShare | None = None
+
+    @property
+    def spare(self) -> int:
+        """How many more of them fit. It is negative if they do not all fit."""
+        return self.slots - self.pods
+
+
+class BlockedPods(NamedTuple):
+    """A workload whose further pods have no room."""
+
+    share: NodeShare
+    spare: int
+    """The number of further pods that fit."""
+    key: str
+    """The key that allows the fewest, or "" if that differs between the profiles."""
+
+
+@dataclass(frozen=True, eq=False)
+class NodeLoad(Load):
+    """Some pools, and the pods that need them. A DaemonSet counts once for each of its nodes."""
+
+    pools: Mapping[str, Pool]
+    shares: Sequence[NodeShare]
+    _slots: dict[str, Mapping[int, Slots]] = field(default_factory=dict, init=False)
+
+    @cached_property
+    def profiles(self) -> frozenset[str]:
+        """The names of the profiles."""
+        return frozenset(self.pools)
+
+    @property
+    def size(self) -> int:
+        """The number of nodes."""
+        return sum(pool.size for pool in self.pools.values())
+
+    @property
+    def has_maximum(self) -> bool:
+        """Whether no pool can grow any further."""
+        return all(pool.node.max_count for pool in self.pools.values())
+
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether either proof holds."""
+        return bool(self.shortfalls or self.missing_slots)
+
+    def restrict(self, shares: Iterable[Share]) -> NodeLoad:
+        """Return the load of other shares on the same pools."""
+        return build_node_load(self.pools.values(), cast("Iterable[NodeShare]", shares))
+
+    @cached_property
+    def missing_slots(self) -> Slots | None:
+        """The pods that lack the most slots, if any do."""
+        by_size = (self._get_slots(key).values() for key in self.budget.limits)
+        by_share = (self._count_own_slots(share, share.usage) for share in self._replicas)
+        tightest = min(chain(*by_size, by_share), key=attrgetter("spare"), default=None)
+        return tightest if tightest and tightest.spare < 0 else None
+
+    def count_spare_pods(self, share: NodeShare, keys: Iterable[str]) -> BlockedPods:
+        """Return how many further pods of a share fit at most, if they need its usage of `keys`."""
+        keys = list(keys)
+        bounds = []
+        for key in keys:
+            size = share.compute_usage(key, 1)
+            if size and key in self.budget.limits:
+                bounds.append(BlockedPods(share, self._room[key] // size, key))
+                bounds.append(BlockedPods(share, self._get_slots(key)[size].spare, key))
+        bounds.append(BlockedPods(share, self._count_own_slots(share, keys).spare, ""))
+        return min(bounds, key=attrgetter("spare"))
+
+    def find_stalled_updates(self) -> Iterator[BlockedPods]:
+        """Yield the workloads whose surge pods have no room. An autoscaler may change the surge."""
+        surging = (i for i in self._replicas if i.count and i.surge.pods and not i.scalers)
+        for share, load in self._pair_with_staying_pods(surging):
+            keys = (key for key in share.usage if getattr(key, "spans_revisions", True))
+            if (blocked := load.count_spare_pods(share, keys)).spare < share.surge.pods:
+                yield blocked
+
+    def find_capped_autoscalers(self) -> Iterator[BlockedPods]:
+        """Yield the workloads that cannot reach the maximum of their only autoscaler."""
+        scaled = (i for i in self._replicas if len(i.scalers) == 1 and i.max_count > i.count)
+        for share, load in self._pair_with_staying_pods(scaled):
+            blocked = load.count_spare_pods(share, share.usage)
+            if share.count + blocked.spare < share.max_count:
+                yield blocked
+
+    def _pair_with_staying_pods(
+        self, shares: Iterable[NodeShare]
+    ) -> Iterator[tuple[NodeShare, NodeLoad]]:
+        """Yield each share with the load of the pods that a new pod of it cannot preempt."""
+        get_standing = attrgetter(
+            "pod.priority_class_name", "pod.priority", "pod.preemption_policy"
+        )
+        for peers in group_by(shares, get_standing).values():
+            staying = [item for item in self.shares if not _may_preempt(peers[0].pod, item.pod)]
+            load = self if len(staying) == len(self.shares) else self.restrict(staying)
+            yield from ((share, load) for share in peers)
+
+    @cached_property
+    def _replicas(self) -> Sequence[NodeShare]:
+        return [share for share in self.shares if not share.is_daemon]
+
+    @cached_property
+    def _daemon_usage(self) -> Mapping[str, Counter[str]]:
+        """What the DaemonSets take of one node, by profile and key."""
+        usage = {name: Counter[str]() for name in self.pools}
+        for share in self.shares:
+            if share.is_daemon:
+                for name in share.profiles & self.profiles:
+                    usage[name].update({key: share.compute_usage(key, 1) for key in share.usage})
+        return usage
+
+    def _count_node_slots(self, pool: Pool, key: str, size: int) -> int | None:
+        """Return how many pods of a size one node holds beside its DaemonSets, if that is known."""
+        allocatable = pool.get_allocatable(key)
+        if allocatable is None or not size:
+            return None
+        return max(allocatable - self._daemon_usage[pool.node.name][key], 0) // size
+
+    def _get_slots(self, key: str) -> Mapping[int, Slots]:
+        """Return, for each size of a request, the tightest slots that such a pod needs one of.
+
+        A pod is also one of the pods of at least each smaller size.
+        """
+        if key in self._slots:
+            return self._slots[key]
+        counts = Counter[int]()
+        for share in cast("Sequence[NodeShare]", self.demand.list_users(key)):
+            if not share.is_daemon and (size := share.compute_usage(key, 1)):
+                counts[size] += share.count
+        by_size: dict[int, Slots] = {}
+        pods, tightest = counts.total(), None
+        for size in sorted(counts):
+            slots = 0
+            for pool in self.pools.values():
+                slots += pool.size * (self._count_node_slots(pool, key, size) or 0)
+            if tightest is None or slots - pods < tightest.spare:
+                tightest = Slots(pods, slots, key, size)
+            by_size[size] = tightest
+            pods -= counts[size]
+        self._slots[key] = by_size
+        return by_size
+
+    def _count_own_slots(self, share: NodeShare, keys: Iterable[str]) -> Slots:
+        """Count the slots for one workload alone. Each profile may lack another resource first."""
+        sizes = {key: share.compute_usage(key, 1) for key in keys}
+        slots = 0
+        for pool in map(self.pools.__getitem__, share.profiles):
+            counts = (self._count_node_slots(pool, key, size) for key, size in sizes.items())
+            known = [count for count in counts if count is not None]
+            slots += pool.size * min(known, default=share.max_count + share.surge.pods)
+        return Slots(share.count, slots, share=share)
+
+
+def build_node_load(pools: Iterable[Pool], shares: Iterable[NodeShare]) -> NodeLoad:
+    """Return the load of those shares that need some pools."""
+    by_name = {pool.node.name: pool for pool in pools}
+    names, members = frozenset(by_name), []
+    for share in shares:
+        if not share.is_daemon:
+            if share.profiles <= names:
+                members.append(share)
+        elif nodes := sum(by_name[name].size for name in share.profiles & names):
+            members.append(replace(share, count=nodes, max_count=nodes))
+    limits = {}
+    for key in {CPU, MEMORY, PODS}.union(*(share.usage for share in members)):
+        amounts = [(pool.size, pool.get_allocatable(key)) for pool in by_name.values()]
+        if all(amount is not None for _, amount in amounts):
+            total = sum(size * (amount or 0) for size, amount in amounts)
+            limits[key] = quantity_from_nanos(total, QuantityFormat.BINARY_SI)
+    noun = "node profile" if len(names) == 1 else "node profiles"
+    budget = Budget(f"{noun} {join_truncated(by_name)}", ResourceList(limits))
+    return NodeLoad(budget, Demand(members), by_name, members)
+
+
+def _may_preempt(pod: Pod, other: Pod) -> bool:
+    """A PriorityClass that is not in Git may be above every other class."""
+    if pod.priority is None and pod.preemption_policy != NEVER:
+        return other.priority_class_name != pod.priority_class_name
+    return can_preempt(pod, other)
+
+
+@dataclass(frozen=True, eq=False)
+class ClusterLoads:
+    """The loads on the nodes of one cluster."""
+
+    loads: Mapping[frozenset[str], NodeLoad]
+    """By their profiles, the smallest sets first. Each profile has a bound."""
+    demand: Demand = Demand()  # noqa: RUF009
+    """All pods, including those that can use a pool of unknown size."""
+
+    @cached_property
+    def excesses(self) -> Mapping[frozenset[str], NodeLoad]:
+        """The exceeded loads. A set is left out if only the pods of an exceeded part exceed it."""
+        found: dict[frozenset[str], NodeLoad] = {}
+        for profiles, load in self.loads.items():
+            parts = [part for part in found if part < profiles]
+            others = (
+                i for i in load.shares if i.is_daemon or not any(map(i.profiles.issubset, parts))
+            )
+            if load.is_exceeded and (not parts or load.restrict(others).is_exceeded):
+                found[profiles] = load
+        return found
+
+    @cached_property
+    def stalled_updates(self) -> Sequence[tuple[NodeLoad, BlockedPods]]:
+        """Each workload that cannot be updated, with the smallest set that shows it."""
+        found: dict[object, tuple[NodeLoad, BlockedPods]] = {}
+        for load in self._fixed_loads:
+            for blocked in load.find_stalled_updates():
+                found.setdefault(blocked.share.identity, (load, blocked))
+        return list(found.values())
+
+    @cached_property
+    def capped_autoscalers(self) -> Sequence[tuple[NodeLoad, BlockedPods]]:
+        """Each workload that cannot reach its maximum, with the set that allows the fewest pods."""
+        found = [(load, i) for load in self._fixed_loads for i in load.find_capped_autoscalers()]
+        by_share = group_by(found, lambda pair: pair[1].share.identity)
+        return [min(pairs, key=lambda pair: pair[1].spare) for pairs in by_share.values()]
+
+    @cached_property
+    def _fixed_loads(self) -> Sequence[NodeLoad]:
+        """The sets that cannot grow. Where the replicas do not fit, only that matters."""
+        full = frozenset[str]().union(*self.excesses)
+        loads = self.loads.values()
+        return [load for load in loads if load.has_maximum and full.isdisjoint(load.profiles)]
+
+
+@cache_for_run(maxsize=8)
+def compute_node_loads(whole: EvaluatedCluster) -> ClusterLoads:
+    """Return the load on each profile with a bound, and on each set of them that pods can use."""
+    pools = {i.node.name: Pool(i, i.node.bound) for i in whole.kubelets if i.node.bound}
+    if not pools or find_obstacle(whole):
+        return ClusterLoads({})
+    demand = count_node_demand(whole)
+    shares = cast("Sequence[NodeShare]", demand.shares)
+    daemons = [share for share in shares if share.is_daemon]
+    by_set = group_by((i for i in shares if not i.is_daemon), attrgetter("profiles"))
+    fixed = {name for name, pool in pools.items() if pool.node.max_count}
+    sets = {frozenset([name]) for name in pools}
+    for names in (set(pools), fixed):
+        eligible = [profiles for profiles in by_set if profiles <= names]
+        sets.update(eligible, _unite_overlapping(eligible))
+
+    positions = {name: position for position, name in enumerate(pools)}
+    ordered = (sorted(profiles, key=positions.__getitem__) for profiles in sets)
+    loads = {}
+    for listed in sorted(ordered, key=lambda names: (len(names), [*map(positions.get, names)])):
+        profiles = frozenset(listed)
+        members = chain(*(group for own, group in by_set.items() if own <= profiles), daemons)
+        loads[profiles] = build_node_load(map(pools.__getitem__, listed), members)
+    return ClusterLoads(loads, demand)
+
+
+def _unite_overlapping(sets: Iterable[frozenset[str]]) -> list[frozenset[str]]:
+    """Return the union of each group of sets that overlap, directly or through other sets."""
+    unions: list[frozenset[str]] = []
+    for profiles in sets:
+        united = profiles.union(*(union for union in unions if not union.isdisjoint(profiles)))
+        unions = [*(union for union in unions if union.isdisjoint(profiles)), united]
+    return unions
+
+
+def choose_scarcest_key(load: NodeLoad) -> str:
+    """Return the key whose sum is exceeded most. A resource goes before an exclusive key."""
+    scarcest = max(
+        load.shortfalls,
+        key=lambda item: (
+            not isinstance(item.key, ExclusiveKey),
+            Fraction(item.needed, item.limit.nanos or 1),
+        ),
+    )
+    return scarcest.key

@@ -22,6 +22,7 @@ from qoslint.cluster.scopes import NamespaceScope
 from qoslint.core.results.findings import FieldPart
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.diff.fields import diff_masked, diff_templates, format_field_value
+from qoslint.diff.injection import InjectedPod, diff_injector_inputs
 from qoslint.diff.nodes import diff_node_fields
 from qoslint.diff.properties import PodProperties, diff_properties, get_pod_properties
 from qoslint.diff.records import (
@@ -206,7 +207,7 @@ def _strip_metadata(obj: KubeObject) -> dict[str, object]:
 def _build_injection_cause(
     pair: MatchedWorkload, before: EffectivePod, after: EffectivePod
 ) -> ChangeCause:
-    """Build the cause for the first changed injection, at the field that enables it."""
+    """Build the cause for the first changed injection, at the edited labels or annotations."""
     old = {entry.name: entry for entry in before.injection.applied}
     new = {entry.name: entry for entry in after.injection.applied}
     names = [*new, *old]
@@ -223,13 +224,24 @@ def _build_injection_cause(
         ref = RevisionRef(RevisionSide.BASE, pair.before.trigger_ref(active.trigger))
         change_type = InputChangeType.DELETED
 
+    label = f"Injection by {name}" if active.injector else name
+    if active.injector:
+        base = InjectedPod(pair.before, pair.base_cluster)
+        head = InjectedPod(pair.after, pair.head_cluster)
+        edits = diff_injector_inputs(active.injector, base, head)
+        is_trigger_edited = any(ref.ref in (edit.ref.ref, edit.base_ref) for edit in edits)
+        # If the trigger switches the injection on or off, the other edits are details.
+        if edits and (change_type is InputChangeType.CHANGED or not is_trigger_edited):
+            return ChangeCause(CauseKind.INJECTION, label, change_type, tuple(edits))
+
     field = active.trigger.field
     earlier = later = None
     if field:  # Otherwise the trigger is in another object, such as the Namespace.
         earlier = format_field_value(get_at_path(pair.before.workload.pod_metadata, field))
         later = format_field_value(get_at_path(pair.after.workload.pod_metadata, field))
     edit = FieldChange(format_field_path(field), earlier, later, ref)
-    label = f"Injection by {name}" if active.injector else name
+    if earlier == later:  # Something else changed, such as the injector's own configuration.
+        edit = FieldChange("", None, None, ref)
     return ChangeCause(CauseKind.INJECTION, label, change_type, (edit,))
 
 

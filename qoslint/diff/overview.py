@@ -3,42 +3,41 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import TypeAlias
 
-from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.admission.pod_counts import count_pods
 from qoslint.cluster.admission.summary import get_pod_status
 from qoslint.cluster.manifests.objects import RESOURCE_LISTS, iter_authored_containers
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str
 from qoslint.core.grouping import group_by
 from qoslint.core.results.report import PodChange
-from qoslint.diff.matching import pair_clusters, pair_workloads
 from qoslint.diff.moves import iter_shown_effects
 from qoslint.diff.properties import (
     ADMITTED,
     CONTAINER,
     QOS_CLASS,
     RANK,
+    REPLICAS,
     SCORE,
     get_pod_properties,
     iter_resource_properties,
 )
 from qoslint.diff.records import (
-    Comparison,
     ExposureChange,
     PropertyKey,
     PropertyValue,
     WorkloadChange,
 )
+from qoslint.diff.replicas import describe_replicas, diff_replicas
 from qoslint.diff.upgrades import describe_total
+from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
 from qoslint.source.masking.fields import mask_field
 from qoslint.source.masking.messages import hide_assigned_value
 
 _Values: TypeAlias = dict[PropertyKey, PropertyValue]
 
-_REPLICAS = PropertyKey("replicas")
 _DEFAULTS = (None, 0, "PreemptLowerPriority")
 """The values that are not worth showing for a pod that is added or removed."""
 _EXPOSURE_PHRASES = {
@@ -46,19 +45,6 @@ _EXPOSURE_PHRASES = {
     ExposureChange.FURTHER_EXPOSED: "another container can exceed its memory request",
     ExposureChange.PROTECTED: "cannot exceed its memory request",
 }
-
-
-def iter_rescaled_workloads(
-    base: Sequence[EvaluatedCluster], head: Sequence[EvaluatedCluster], comparison: Comparison
-) -> Iterator[WorkloadChange]:
-    """Yield the workloads that the comparison lacks, because only their replicas differ."""
-    changed = {change.after for change in comparison.workloads}
-    for clusters in pair_clusters(base, head):
-        for before, after, change_type in pair_workloads(clusters):
-            if before is None or after is None or after in changed:
-                continue
-            if count_pods(before).known_minimum != count_pods(after).known_minimum:
-                yield WorkloadChange(change_type, before, after)
 
 
 def list_pod_changes(changes: Sequence[WorkloadChange]) -> tuple[PodChange, ...]:
@@ -94,6 +80,8 @@ def _rank_harm(change: WorkloadChange) -> int:
 def _describe_change(change: WorkloadChange) -> PodChange:
     """Return the status and the differing values of the old and the new pod, without clusters."""
     old, new = _collect_both_sides(change)
+    replicas = _get_shown_replicas(change)
+    old, new = {REPLICAS: replicas[0], **old}, {REPLICAS: replicas[1], **new}
     keys = [key for key in dict.fromkeys((*new, *old)) if old.get(key) != new.get(key)]
     if not keys and not change.has_rejected_or_unknown_pod:
         # Only the node differs, so show the effect of that.
@@ -126,6 +114,51 @@ def _describe_change(change: WorkloadChange) -> PodChange:
     )
 
 
+def _get_shown_replicas(change: WorkloadChange) -> tuple[PropertyValue, PropertyValue]:
+    """Return the number of pods before and after. Both are None if there is nothing to show."""
+    if change.before is None:
+        return None, describe_replicas(change.subject)
+    if change.after is None:
+        return describe_replicas(change.subject), None
+    if difference := diff_replicas(change):
+        old, new = ("unknown" if value is None else value for value in difference[1:])
+        return old, new
+    return None, None
+
+
+def list_amounts(evaluated: EvaluatedWorkload) -> dict[str, dict[str, str]]:
+    """Return the requests and limits of each container, and under "" those of the pod.
+
+    A pod that is rejected or unknown has those of its manifest.
+    """
+    is_admitted = evaluated.effective is not None and evaluated.admitted is not False
+    values = _collect_values(evaluated) if is_admitted else _collect_written_values(evaluated)
+    amounts: dict[str, dict[str, str]] = {}
+    for key, value in values.items():
+        if key.field == CONTAINER:
+            amounts.setdefault(key.container, {})
+        elif key.container or key.field.startswith("resources."):
+            amounts.setdefault(key.container, {})[key.field] = str(value)
+    return amounts
+
+
+def find_spelling(evaluated: EvaluatedWorkload, key: PropertyKey, value: PropertyValue) -> str:
+    """Return how the manifest writes an amount, such as `1024Mi` for `1Gi`; "" if it does not."""
+    if not isinstance(value, str):
+        return ""
+    written = _collect_written_values(evaluated)
+    # A request that is not set follows its limit.
+    for field in (key.field, key.field.replace("requests.", "limits.", 1)):
+        text = written.get(key._replace(field=field))
+        if isinstance(text, str):
+            with suppress(QuantityError):
+                # The API server rounds up to thousandths.
+                amounts = {quantity_from_json(item).milli_value() for item in (text, value)}
+                if len(amounts) == 1:
+                    return text
+    return ""
+
+
 def _collect_both_sides(change: WorkloadChange) -> tuple[_Values, _Values]:
     """Return the values of the old pod and of the new one, as far as they can be compared.
 
@@ -143,15 +176,12 @@ def _collect_both_sides(change: WorkloadChange) -> tuple[_Values, _Values]:
 
 
 def _collect_written_values(evaluated: EvaluatedWorkload | None) -> _Values:
-    """Return the replicas, PriorityClass and amounts in the manifest, which may be invalid."""
+    """Return the PriorityClass and amounts in the manifest, which may be invalid."""
     if evaluated is None:
         return {}
     spec = evaluated.workload.pod_spec
     priority_class = hide_assigned_value(get_str(spec, "priorityClassName"))
-    values: _Values = {
-        _REPLICAS: evaluated.workload.replicas,
-        PropertyKey("priorityClassName"): priority_class or None,
-    }
+    values: _Values = {PropertyKey("priorityClassName"): priority_class or None}
     values |= _iter_written_amounts(spec, "")
     for _, container in iter_authored_containers(spec):
         name = get_str(container, "name")
@@ -171,11 +201,10 @@ def _iter_written_amounts(owner: Fields, container: str) -> Iterator[tuple[Prope
 
 
 def _collect_values(evaluated: EvaluatedWorkload | None) -> _Values:
-    """Return the replicas, priority and amounts of a pod after admission."""
+    """Return the priority and amounts of a pod after admission."""
     if evaluated is None or evaluated.effective is None:
         return {}
-    values: _Values = {_REPLICAS: count_pods(evaluated).known_minimum}
-    values |= get_pod_properties(evaluated.effective, ())
+    values = dict(get_pod_properties(evaluated.effective, ()))
     for _, container in evaluated.effective.pod.containers_with_paths():
         values |= iter_resource_properties(container.resources, container.name)
         values[PropertyKey(CONTAINER, container.name)] = str(container.type)
@@ -192,7 +221,8 @@ def _format_values(values: _Values, keys: Sequence[PropertyKey], is_paired: bool
             value = values.get(key)
             names = {SCORE: f"oom_score_adj on {key.node}", RANK: f"eviction rank on {key.node}:"}
             name = names.get(key.field, key.field)
-            if key.field != CONTAINER and (is_paired or value not in _DEFAULTS):
+            is_default = value in _DEFAULTS and key != REPLICAS
+            if key.field != CONTAINER and (is_paired or not is_default):
                 text = "none" if value is None else value
                 parts.append(f"{name} {text}")
         if container:

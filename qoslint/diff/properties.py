@@ -13,6 +13,7 @@ from qoslint.k8s.kubelet.oom import get_container_oom_score_adjust
 ADMITTED = PropertyKey("admitted")
 QOS_CLASS = PropertyKey("qosClass")
 PRIORITY = PropertyKey("priority")
+REPLICAS = PropertyKey("replicas")
 CONTAINER = "container"
 SCORE = "oomScoreAdj"
 RANK = "evictionRank"

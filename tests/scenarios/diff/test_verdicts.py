@@ -577,7 +577,9 @@ class TestDiff:
         assert "Not compared: Application argocd/web" in output
         assert "No QoS" not in output
         history.commit({"README.md": "Hello"})
-        assert history.diff("HEAD~1").startswith("No QoS, admission, resource or eviction changes")
+        assert history.diff("HEAD~1").startswith(
+            "No QoS, admission, resource, replica, priority or eviction changes"
+        )
 
 
 class TestSelfManagedArgoCd:

@@ -146,7 +146,9 @@ def test_json_has_the_need_and_the_limit_as_quantities(shop):
     figures = [(key[side]["needed"], key[side]["hard"]) for side in ("before", "after")]
     assert figures == [("5Gi", "8Gi"), ("7Gi", "8Gi")]
     assert change["changedBy"] == ["Deployment web"]
-    assert shop.diff("HEAD~1").startswith("Room changed in 1 quota; no QoS")
+    assert shop.diff("HEAD~1").startswith(
+        "1 workload changed, 1 unchanged; room changed in 1 quota"
+    )
 
 
 def test_a_change_of_one_service_moves_its_key(shop):

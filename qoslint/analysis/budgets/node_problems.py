@@ -28,6 +28,7 @@ from qoslint.core.results.findings import (
     Problem,
     RelatedField,
 )
+from qoslint.core.run_cache import cache_for_run
 from qoslint.core.text import format_count, join_truncated
 from qoslint.k8s.api.pod import is_hugepage
 from qoslint.k8s.kubelet.allocatable import PODS
@@ -87,16 +88,19 @@ def _list_largest_users(load: NodeLoad) -> tuple[str, list[NodeShare]]:
     return key, sorted(users, key=lambda share: -share.compute_usage(key))
 
 
-def describe_excess(load: NodeLoad) -> str:
-    """Return a clause with the figures of the proof. If both hold, it is that of the sum."""
-    nodes = _describe_nodes(load)
+def describe_excess(load: NodeLoad, owner: str = "") -> str:
+    """Return a clause with the figures of the proof. If both hold, it is that of the sum.
+
+    `owner` replaces the first word of `its 2 nodes`.
+    """
+    nodes = f"{owner or _choose_owner(load)} {'node' if load.size == 1 else f'{load.size} nodes'}"
     have, hold = ("has", "holds") if load.size == 1 else ("have", "hold")
     if load.shortfalls:
         key = choose_scarcest_key(load)
         needed = format_total(load.demand.get_need(key).minimum, key)
         limit = format_total(load.budget.limits[key].nanos, key)
         if isinstance(key, ExclusiveKey):
-            return f"{key} allows only one of {needed} pods on a node, and {nodes} {hold} {limit}"
+            return f"{key} needs a node for each of {needed} pods, and {nodes} {hold} only {limit}"
         if key == PODS:
             return f"there are at least {needed} pods, and {nodes} {hold} {limit}"
         resource = format_resource_name(key)
@@ -111,12 +115,11 @@ def describe_excess(load: NodeLoad) -> str:
     return f"{subject}, and {nodes} {hold} at most {format_count(slots, 'such pod')}"
 
 
-def _describe_nodes(load: NodeLoad) -> str:
-    """Return a phrase such as `its 2 nodes`, which says whether the number is a maximum."""
-    nodes = format_count(load.size, "node")
+def _choose_owner(load: NodeLoad) -> str:
+    """Return a word that says whether the number of nodes is a maximum."""
     if not load.has_maximum and all(i.size == i.node.count for i in load.pools.values()):
-        return f"today's {nodes}"
-    return f"{'its' if len(load.pools) == 1 else 'their'} {nodes}"
+        return "today's"
+    return "its" if len(load.pools) == 1 else "their"
 
 
 def _suggest_less(key: str, users: Sequence[NodeShare]) -> str:
@@ -158,7 +161,7 @@ def _report_stalled_update(load: NodeLoad, blocked: BlockedPods) -> Problem:
         object_label=share.label,
         group_key=f"updates on {load.budget.label}",
         help=" ".join((f"Make room on the nodes, or {remedy}.", *_suggest_capacity(blocked.key))),
-        contributors=_list_contributors([share, *load.shares]),
+        contributors=_list_all_contributors(load),
         full_nodes=FullNodes(load.profiles, is_rollout=True),
     )
 
@@ -177,7 +180,7 @@ def _report_capped_autoscaler(load: NodeLoad, blocked: BlockedPods, cluster: Clu
         _relate_profiles(load),
         object_label=label if is_checked else share.label,
         help=f"{remedy}. {_suggest_more(load, blocked.key)}",
-        contributors=_list_contributors([share, *load.shares]),
+        contributors=_list_all_contributors(load),
     )
 
 
@@ -185,9 +188,9 @@ def _describe_lack(load: NodeLoad, key: str) -> str:
     """Return a clause that `for its surge pod` can follow."""
     nodes = load.budget.label
     if isinstance(key, ExclusiveKey):
-        return f"{key} leaves no node of {nodes}"
+        return f"on {nodes}, {key} leaves no node"
     what = "room" if key in ("", PODS) else format_resource_name(key)
-    return f"no node of {nodes} has enough {what} left"
+    return f"{nodes} {'has' if len(load.pools) == 1 else 'have'} too little {what} left"
 
 
 def _relate_profiles(load: NodeLoad) -> tuple[RelatedField, ...]:
@@ -196,9 +199,8 @@ def _relate_profiles(load: NodeLoad) -> tuple[RelatedField, ...]:
         node = pool.node
         field, bound = ("maxCount", "at most ") if node.max_count else ("count", "")
         ref = FieldRef(node.ref.object, (*node.ref.path, field))
-        related.append(
-            RelatedField(ref, f"{node.name} has {bound}{format_count(pool.size, 'node')}")
-        )
+        text = f"{node.name} has {bound}{format_count(pool.size, 'node')}"
+        related.append(RelatedField(ref, text))
     return tuple(related)
 
 
@@ -219,6 +221,12 @@ def _locate_field(obj: KubeObject, *names: str) -> FieldRef:
         if get_field(obj.data, "spec", name) is not None:
             return obj.field_ref(("spec", name))
     return obj.field_ref(("metadata", "name"))
+
+
+@cache_for_run(maxsize=1)
+def _list_all_contributors(load: NodeLoad) -> tuple[ObjectId, ...]:
+    """On full nodes, every workload can have a problem, and all have the same contributors."""
+    return _list_contributors(load.shares)
 
 
 def _list_contributors(shares: Sequence[NodeShare]) -> tuple[ObjectId, ...]:

@@ -74,7 +74,7 @@ class Obstacle(StrEnum):
 
 
 def find_obstacle(evaluated: EvaluatedCluster) -> Obstacle | None:
-    """Return why the pods of a cluster may not all need its declared nodes, if there is a reason."""
+    """Return why the pods of a cluster may not all need its declared nodes, or None."""
     cluster, whole = evaluated.cluster, evaluated.whole or evaluated
     if not cluster.is_environment:
         return Obstacle.NO_ENVIRONMENT
@@ -126,7 +126,7 @@ def _measure_requests(pod: Pod, features: Features) -> ResourceList:
 
 
 def _is_deployed(obj: KubeObject, cluster: Cluster) -> bool:
-    """Return False for a sample, and for what GitOps does not reach and nothing else vouches for."""
+    """Return False for a sample, and for what GitOps does not reach, unless the user names it."""
     graph = cluster.inventory.graph
     if not (graph.is_unreached(obj.route) or graph.is_example(obj.route)):
         return True
@@ -192,8 +192,7 @@ def _align_definitions(found: dict[EvaluatedWorkload, NodeShare | Omission | Non
     for definitions in group_definitions(placed).values():
         if len(definitions) > 1:
             choices = [placed[item].profiles for item in definitions]
-            combine = (
-                frozenset.intersection if placed[definitions[0]].is_daemon else frozenset.union
-            )
+            is_daemon = placed[definitions[0]].is_daemon
+            combine = frozenset.intersection if is_daemon else frozenset.union
             for item in definitions:
                 found[item] = replace(placed[item], profiles=combine(*choices))

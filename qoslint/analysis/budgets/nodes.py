@@ -42,6 +42,9 @@ from qoslint.k8s.api.pod import CPU, MEMORY, Pod, ResourceList
 from qoslint.k8s.api.quantity import ZERO, QuantityFormat, quantity_from_nanos
 from qoslint.k8s.kubelet.allocatable import PODS
 
+_get_standing = attrgetter("pod.priority_class_name", "pod.priority", "pod.preemption_policy")
+"""What decides which pods the pod of a share can preempt."""
+
 
 class Pool(NamedTuple):
     """A number of nodes of one profile."""
@@ -144,7 +147,7 @@ class NodeLoad(Load):
         """Yield the workloads whose surge pods have no room. An autoscaler may change the surge."""
         surging = (i for i in self._replicas if i.count and i.surge.pods and not i.scalers)
         for share, load in self._pair_with_staying_pods(surging):
-            keys = (key for key in share.usage if getattr(key, "spans_revisions", True))
+            keys = (i for i in share.usage if not isinstance(i, ExclusiveKey) or i.spans_revisions)
             if (blocked := load.count_spare_pods(share, keys)).spare < share.surge.pods:
                 yield blocked
 
@@ -160,10 +163,7 @@ class NodeLoad(Load):
         self, shares: Iterable[NodeShare]
     ) -> Iterator[tuple[NodeShare, NodeLoad]]:
         """Yield each share with the load of the pods that a new pod of it cannot preempt."""
-        get_standing = attrgetter(
-            "pod.priority_class_name", "pod.priority", "pod.preemption_policy"
-        )
-        for peers in group_by(shares, get_standing).values():
+        for peers in group_by(shares, _get_standing).values():
             staying = [item for item in self.shares if not _may_preempt(peers[0].pod, item.pod)]
             load = self if len(staying) == len(self.shares) else self.restrict(staying)
             yield from ((share, load) for share in peers)
@@ -252,6 +252,10 @@ def _may_preempt(pod: Pod, other: Pod) -> bool:
     return can_preempt(pod, other)
 
 
+def _is_confined(share: NodeShare, sets: Iterable[frozenset[str]]) -> bool:
+    return not share.is_daemon and any(share.profiles <= profiles for profiles in sets)
+
+
 @dataclass(frozen=True, eq=False)
 class ClusterLoads:
     """The loads on the nodes of one cluster."""
@@ -266,11 +270,11 @@ class ClusterLoads:
         """The exceeded loads. A set is left out if only the pods of an exceeded part exceed it."""
         found: dict[frozenset[str], NodeLoad] = {}
         for profiles, load in self.loads.items():
+            if not load.is_exceeded:
+                continue
             parts = [part for part in found if part < profiles]
-            others = (
-                i for i in load.shares if i.is_daemon or not any(map(i.profiles.issubset, parts))
-            )
-            if load.is_exceeded and (not parts or load.restrict(others).is_exceeded):
+            others = (share for share in load.shares if not _is_confined(share, parts))
+            if not parts or load.restrict(others).is_exceeded:
                 found[profiles] = load
         return found
 

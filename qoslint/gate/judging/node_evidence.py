@@ -11,7 +11,7 @@ This only records evidence, and `core.results.verdicts` decides.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import cached_property
 
@@ -90,7 +90,7 @@ class NodeEvidence:
 
     def _iter_regrouped(
         self, before: EvaluatedCluster, after: EvaluatedCluster
-    ) -> Iterator[object]:
+    ) -> Iterator[Hashable]:
         """Yield the identities of the workloads that only a corrected guess adds to a cluster."""
         find_head_clusters = self._compared.regrouping.find_head_clusters
         for other in self._compared.base.all_clusters:
@@ -103,13 +103,12 @@ class NodeEvidence:
         """Yield each reason why the real nodes may hold more than their profiles say."""
         nodes = [pool.node for pool in load.pools.values()]
         if growing := [node.name for node in nodes if not node.max_count]:
-            reason = f"nothing says how many nodes {join_truncated(growing)} can have"
-            yield Doubt(DoubtKind.LARGER_NODES, reason, "state that as maxCount")
+            reason = f"no maxCount is stated for {join_truncated(growing)}"
+            yield Doubt(DoubtKind.LARGER_NODES, reason, "")
         if any(node.is_for_any_cluster for node in nodes) and self._has_shared_profiles:
             reason = "several environments use the same node profiles"
-            yield Doubt(
-                DoubtKind.LARGER_NODES, reason, "give each its own `nodes` under `clusters`"
-            )
+            remedy = "give each its own `nodes` under `clusters`"
+            yield Doubt(DoubtKind.LARGER_NODES, reason, remedy)
 
         def is_stated(key: str) -> bool:
             is_exact = isinstance(key, ExclusiveKey) or key in COMMON_RESOURCES

@@ -208,7 +208,7 @@ def test_new_quota_rejects_pods_without_limits(history):
     assert (
         output
         == """\
-1 workload changed (1 rejected), 0 unchanged
+1 workload changed (1 rejected), 0 unchanged; room changed in 1 quota
 
 ResourceQuota shop/team added (quota.yaml:3)
   Deployment shop/api (api.yaml:3)

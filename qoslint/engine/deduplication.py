@@ -14,9 +14,11 @@ from itertools import chain
 from typing import TypeAlias
 
 from qoslint.cluster.names import describe_place, rank_environment
+from qoslint.core.fields import as_str
 from qoslint.core.results.findings import (
     OBJECT,
     Edit,
+    FieldRef,
     Finding,
     FindingKey,
     Listing,
@@ -38,6 +40,8 @@ from qoslint.source.edit.annotated_yaml import format_flow_value
 from qoslint.source.locations import DocumentIndex
 from qoslint.source.masking.messages import hide_assigned_value
 
+_NAME: FieldPath = ("name",)
+_TEMPLATE_NAME: FieldPath = ("metadata", "name")
 _PRESET_WARNING = (
     "The chart may drop its preset or fallback once you set one value, so write all requests and "
     "limits"
@@ -46,20 +50,26 @@ _PRESET_WARNING = (
 
 def build_finding_key(violation: Violation, documents: DocumentIndex) -> FindingKey:
     """Build a violation's key, which survives moved lines and reordered lists."""
-    ref = violation.ref
-    document = documents.get((ref.object.source, ref.object.document))
-    data = get_at_path(document.data, ref.object.root) if isinstance(document, Document) else None
-    affected, field = violation.affected, _format_stable_path(data, ref.path)
+    affected = violation.affected
+    # For any other subject, stored baselines and fingerprints have the index of a claim template.
+    name_paths = (_NAME, _TEMPLATE_NAME) if affected.claim else (_NAME,)
+    field = format_stable_field(violation.ref, documents, name_paths)
     return FindingKey(violation.rule.page.code, affected.label, field, affected.cluster)
 
 
-def _format_stable_path(data: object, path: FieldPath) -> str:
-    """Format a field path with named list items, as in `spec.containers[app].resources`."""
+def format_stable_field(
+    ref: FieldRef, documents: DocumentIndex, name_paths: Sequence[FieldPath] = (_NAME,)
+) -> str:
+    """Format a field with named list items, as in `spec.containers[app].resources`."""
+    document = documents.get((ref.object.source, ref.object.document))
+    data = get_at_path(document.data, ref.object.root) if isinstance(document, Document) else None
     text = ""
-    for end, step in enumerate(path, start=1):
-        name = get_at_path(data, (*path[:end], "name")) if isinstance(step, int) else None
-        is_named = isinstance(name, str) and name
-        part = f"[{_mask_step(str(name))}]" if is_named else format_field_path((_mask_step(step),))
+    for end, step in enumerate(ref.path, start=1):
+        part = format_field_path((_mask_step(step),))
+        if isinstance(step, int):
+            names = (as_str(get_at_path(data, (*ref.path[:end], *path))) for path in name_paths)
+            if name := next(filter(None, names), ""):
+                part = f"[{_mask_step(name)}]"
         if text and not part.startswith("["):
             text += "."
         text += part

@@ -61,14 +61,22 @@ class ClaimEvidence:
 
     def complete(self, violation: Violation) -> Violation:
         """Return the violation with its evidence, if the change is what gets a claim rejected."""
-        claim = violation.affected.claim
-        if claim is None or claim.cluster is None or violation.rule.configured_severity:
-            return violation
-        pair = self._pairs[claim.cluster.name]
-        bound = self._find_old_bound(claim, pair)
-        if bound is None or not self._is_new(claim, pair):
+        claim, bound = violation.affected.claim, self._find_rejecting_bound(violation)
+        if claim is None or bound is None:
             return violation
         return violation.with_evidence(self._collect(violation, claim, bound))
+
+    def is_worse(self, violation: Violation) -> bool:
+        """Return whether the change creates or resizes a claim that an old bound rejects."""
+        return self._find_rejecting_bound(violation) is not None
+
+    def _find_rejecting_bound(self, violation: Violation) -> ViolatedBound | None:
+        claim = violation.affected.claim
+        if claim is None or claim.cluster is None or violation.rule.configured_severity:
+            return None
+        pair = self._pairs[claim.cluster.name]
+        bound = self._find_old_bound(claim, pair)
+        return bound if bound and self._is_new(claim, pair) else None
 
     def _find_old_bound(self, claim: DeclaredClaim, pair: ClusterPair) -> ViolatedBound | None:
         """Return a bound that rejects the size, if one of the base revision would have too."""

@@ -16,6 +16,7 @@ from tests.scenarios.quotas.builders import (
     build_claim,
     build_claim_spec,
     build_ephemeral_volume,
+    build_quota,
     build_store,
     dump,
 )
@@ -451,3 +452,60 @@ def test_printed_suppression_accepts_a_claim_that_exists(history):
     accepted = claim.replace("25Gi", f"25Gi {comment.replace('REASON', 'It exists already.')}")
     history.repository.write({"db.yaml": accepted})
     assert judge(history, "--since=HEAD") == []
+
+
+def write_baseline(history, files):
+    history.commit(files).run("check", "--write-baseline=baseline.json")
+    return history.commit({".qoslint.yaml": "baseline: baseline.json\n"})
+
+
+def insert_template(store, size):
+    template = {"metadata": {"name": "logs"}, "spec": build_claim_spec(size)}
+    store["spec"]["volumeClaimTemplates"].insert(0, template)
+    return store
+
+
+@pytest.mark.parametrize("has_baseline", [False, True])
+@pytest.mark.parametrize(("size", "expected"), [("1Gi", []), ("1GB", ["QOS702 error"])])
+def test_inserted_template_leaves_an_old_error_old(history, has_baseline, size, expected):
+    files = {"db.yaml": dump(build_store("db", 1, "25GB"))}
+    if has_baseline:
+        write_baseline(history, files)
+    history.commit(files).commit(
+        {"db.yaml": dump(insert_template(build_store("db", 1, "25GB"), size))}
+    )
+    assert judge(history, "--since=HEAD~1") == expected
+
+
+def test_other_findings_in_a_template_keep_the_index_that_baselines_have(history):
+    quota = dump(build_quota({"requests.storage": "1Gi"}))
+    history.commit({"apps/db.yaml": dump(build_store("db", 1, "5Gi")), "quota.yaml": quota})
+    history.commit({".qoslint.yaml": "context: [quota.yaml]\n"})
+    history.run("check", "--write-baseline=baseline.json")
+    [entry] = json.loads((history.root / "baseline.json").read_text())["findings"]
+    assert entry["field"] == "spec.volumeClaimTemplates[0].spec.resources.requests.storage"
+
+
+@pytest.mark.parametrize(
+    ("change", "expected"),
+    [
+        ({"db.yaml": dump(build_store("db", 3, "25Gi"))}, ["QOS203 error"]),
+        ({"db.yaml": dump(build_store("db", 2, "30Gi"))}, ["QOS203 error"]),
+        ({"db.yaml": dump(build_store("db", 1, "25Gi"))}, []),
+        ({"db.yaml": dump(build_store("db", 2, "25Gi", memory="2Gi"))}, []),
+        ({"limits.yaml": dump(build_limit_range(max="22Gi"))}, []),
+    ],
+    ids=["scaled up", "resized", "scaled down", "other edit", "higher bound"],
+)
+def test_baseline_accepts_no_further_rejected_claim(history, change, expected):
+    store, limits = build_store("db", 2, "25Gi"), build_limit_range(max="20Gi")
+    write_baseline(history, {"db.yaml": dump(store), "limits.yaml": dump(limits)}).commit(change)
+    assert judge(history) == []
+    assert judge(history, "--since=HEAD~1") == expected
+
+
+def test_entry_that_the_change_adds_accepts_further_claims(history):
+    limits = dump(build_limit_range(max="20Gi"))
+    history.commit({"db.yaml": dump(build_store("db", 2, "25Gi")), "limits.yaml": limits})
+    write_baseline(history, {"db.yaml": dump(build_store("db", 3, "25Gi"))})
+    assert judge(history, "--since=HEAD~2") == []

@@ -14,6 +14,7 @@ from itertools import chain
 from operator import attrgetter
 from typing import NamedTuple
 
+from qoslint.analysis.budgets.claims import ClaimOmission, name_claim_omission
 from qoslint.analysis.budgets.loads import Demand, Need, Omission, Share
 from qoslint.analysis.budgets.pods import name_workload
 from qoslint.analysis.budgets.quotas import QuotaLoad, index_quotas, iter_quota_loads
@@ -35,6 +36,7 @@ from qoslint.core.span import FieldPath
 from qoslint.discovery.targets import TargetStatus
 from qoslint.k8s.admission.object_counts import POD_KIND, GroupKind, find_counted_kind
 from qoslint.k8s.admission.resource_quotas import RESOURCE_QUOTA_KIND
+from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.k8s.api.pod import ResourceList
 
 _MAX_LIMIT = 10**100
@@ -112,11 +114,13 @@ class QuotaUse:
     def omissions(self) -> dict[str, list[str]]:
         """The names of the workloads, objects and sources for each `Omission`."""
         names: dict[str, set[str]] = defaultdict(set)
-        for item in chain.from_iterable(demand.uncertainties for demand in self.demands.values()):
-            names[item.omission].add(item.name)
+        for kind, demand in self.demands.items():
+            for item in demand.uncertainties:
+                why = name_claim_omission(item) if kind == CLAIM_KIND else item.omission
+                names[why].add(item.name)
         names[Omission.POSSIBLE] |= self.neighbors.possible
         names[Omission.UNRENDERED] |= self.neighbors.unrendered
-        return {why: sorted(names[why]) for why in Omission if names[why]}
+        return {why: sorted(names[why]) for why in (*Omission, *ClaimOmission) if names[why]}
 
 
 @dataclass(frozen=True, eq=False)

@@ -13,6 +13,7 @@ import re
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from enum import StrEnum
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -29,6 +30,7 @@ from qoslint.analysis.budgets.objects import is_with_users, list_targets
 from qoslint.analysis.budgets.pods import name_workload
 from qoslint.analysis.budgets.reach import QuotaReach, is_in_namespace_of
 from qoslint.analysis.budgets.surge import compute_surge
+from qoslint.analysis.declared_claims import DeclaredClaim, iter_template_claims, read_written_claim
 from qoslint.cluster.admission.definitions import group_definitions
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.lifecycle import has_lasting_pods, is_stateful
@@ -61,12 +63,30 @@ _STORAGE = "requests.storage"
 _ORDINAL = re.compile(r"(?<=-)(?:0|[1-9][0-9]{0,9})(?=-|$)")
 
 
+class ClaimOmission(StrEnum):
+    """Why only a part of a claim is counted. The views list these beside each `Omission`."""
+
+    REJECTED_SIZE = "rejectedSizes"
+    UNKNOWN_CLASS = "storageClasses"
+
+
+def name_claim_omission(uncertainty: Uncertainty) -> Omission | ClaimOmission:
+    """Return the reason that the views give for an uncertainty about a claim."""
+    if uncertainty.fact is Unknown.KEYS:
+        return ClaimOmission.UNKNOWN_CLASS
+    if uncertainty.omission is Omission.REJECTED:
+        return ClaimOmission.REJECTED_SIZE
+    return uncertainty.omission
+
+
 class _Definition(NamedTuple):
     share: ObjectShare
     data: object
     is_applied: bool
     is_written: bool = False
     has_known_count: bool = True
+    is_rejected: bool = False
+    """Whether the API server certainly rejects its size."""
 
 
 class _HiddenClaims(NamedTuple):
@@ -92,7 +112,7 @@ class NamespaceClaims:
         users: list[_Definition | _HiddenClaims] = [_read_claim(obj, cluster) for obj in claims]
         for evaluated in workloads:
             for template in list_claim_templates(evaluated.workload):
-                users.append(_read_template(template, evaluated, existing))
+                users.append(_read_template(template, evaluated, existing, cluster))
             if _hides_claims(evaluated):
                 users.append(_HiddenClaims(evaluated))
         self._reach = QuotaReach(users, _get_object, cluster)
@@ -128,8 +148,10 @@ class NamespaceClaims:
                 uncertainties.update(iter_copy_uncertainties(copies, keys, Omission.CLAIMS))
             for item in relevant:
                 facts = _list_unknown_facts(item, quota) if certain else [Unknown.SHARE]
-                name = item.share.name
-                uncertainties.update(Uncertainty(identity, name, Omission.CLAIMS, i) for i in facts)
+                for fact in facts:
+                    is_rejected = item.is_rejected and fact is Unknown.SIZE
+                    omission = Omission.REJECTED if is_rejected else Omission.CLAIMS
+                    uncertainties.add(Uncertainty(identity, item.share.name, omission, fact))
         return Demand(shares, frozenset(uncertainties))
 
 
@@ -168,11 +190,21 @@ def _read_claim(obj: KubeObject, cluster: Cluster) -> _Definition:
     )
     is_whole = bool(get_field(obj.data, "spec", "accessModes"))  # unlike a patch
     is_certain = is_whole and is_applied(obj, cluster.inventory)
-    return _Definition(share, obj.data, is_certain, is_written=True)
+    is_rejected = not _get_size(share) and _is_rejected(
+        read_written_claim(obj, cluster, cluster.inventory)
+    )
+    return _Definition(share, obj.data, is_certain, is_written=True, is_rejected=is_rejected)
+
+
+def _is_rejected(claim: DeclaredClaim) -> bool:
+    return (claim.has_invalid_quantity or claim.has_rejected_size) and not claim.doubts
 
 
 def _read_template(
-    template: ClaimTemplate, evaluated: EvaluatedWorkload, existing: Mapping[str, set[int]]
+    template: ClaimTemplate,
+    evaluated: EvaluatedWorkload,
+    existing: Mapping[str, set[int]],
+    cluster: Cluster,
 ) -> _Definition:
     workload, pods = evaluated.workload, count_pods(evaluated)
     share = ObjectShare(
@@ -186,8 +218,14 @@ def _read_template(
         surge=compute_surge(workload.controller, pods.minimum),
         ref=template.size_ref,
     )
-    is_lasting = _has_lasting_claims(evaluated)
-    return _Definition(share, template.data, is_lasting, has_known_count=pods.stated is not None)
+    unsized = () if _get_size(share) else iter_template_claims(evaluated, cluster)
+    return _Definition(
+        share,
+        template.data,
+        _has_lasting_claims(evaluated),
+        has_known_count=pods.stated is not None,
+        is_rejected=any(item.size_ref == share.ref and _is_rejected(item) for item in unsized),
+    )
 
 
 def _index_ordinals(names: Iterable[str]) -> Mapping[str, set[int]]:

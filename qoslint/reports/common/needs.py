@@ -24,7 +24,9 @@ def describe_need(balance: KeyBalance) -> str:
 
 
 def describe_room(balance: KeyBalance) -> str:
-    """Return `at most 3Gi left` or `1Gi over`."""
+    """Return `at most 3Gi left`, `nothing left` or `1Gi over`."""
+    if not balance.left:
+        return "nothing left"
     amount = format_total(abs(balance.left), balance.key)
     return f"{amount} over" if balance.is_exceeded else f"at most {amount} left"
 

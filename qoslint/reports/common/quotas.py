@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from qoslint.analysis.budgets.amounts import format_exact
+from qoslint.analysis.budgets.claims import ClaimOmission
 from qoslint.analysis.budgets.loads import Omission
 from qoslint.analysis.budgets.room import KeyBalance
 from qoslint.k8s.admission.object_counts import POD_KIND, find_counted_kind
@@ -16,11 +17,13 @@ OMISSION_LABELS: dict[str, str] = {
     Omission.UNKNOWN: "pods of unknown size or number",
     Omission.POSSIBLE: "workloads that may be deployed with this quota",
     Omission.UNRENDERED: "sources that were not rendered",
-    Omission.CLAIMS: "claims whose existence, size or class is uncertain",
+    Omission.CLAIMS: "claims whose existence, number or size is uncertain",
     Omission.OBJECTS: "objects whose existence or type is uncertain",
     Omission.NODES: "one pod for each further node",
     Omission.ADDITIONS: "sidecars, larger definitions or other additions",
+    ClaimOmission.REJECTED_SIZE: "claim sizes that the API server rejects",
 }
+UNKNOWN_CLASS = "Counted for every key except those of a storage class, since the class is unknown"
 CREATED_OBJECTS = "Objects that controllers create are not counted."
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from qoslint.analysis.budgets.claims import ClaimOmission
 from qoslint.analysis.budgets.room import Activity, BlockedActivity
 from qoslint.core.grouping import group_by
 from qoslint.core.results.report import QuotaSummary
@@ -13,6 +14,7 @@ from qoslint.reports.common.needs import describe_change
 from qoslint.reports.common.quotas import (
     CREATED_OBJECTS,
     OMISSION_LABELS,
+    UNKNOWN_CLASS,
     select_object_keys,
     serialize_quota_key,
 )
@@ -62,7 +64,11 @@ def _join_clusters(changes: Iterable[QuotaChange]) -> Iterator[tuple[QuotaSummar
 def _describe_quota(change: QuotaChange) -> Iterator[str]:
     if change.after:
         for reason, names in change.after.use.omissions.items():
-            yield f"Not counted: {OMISSION_LABELS[reason]}: {join_truncated(names, len(names))}"
+            listed = join_truncated(names, len(names))
+            if reason == ClaimOmission.UNKNOWN_CLASS:
+                yield f"{UNKNOWN_CLASS}: {listed}"
+            else:
+                yield f"Not counted: {OMISSION_LABELS[reason]}: {listed}"
     if select_object_keys(item.key for item in change.keys if item.after and item.after.need):
         yield CREATED_OBJECTS
     if change.frees_claims:

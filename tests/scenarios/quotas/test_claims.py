@@ -124,7 +124,10 @@ def test_the_view_and_the_rule_count_the_same_claims(history, objects, storage, 
 
     assert list_needs(quota) == {STORAGE: storage, CLAIMS: claims}
     shown = format_total(parse_quantity(storage).nanos, STORAGE)
-    assert f"need {claims} {CLAIMS} (0 allowed) and {shown} {STORAGE}" in finding["message"]
+    count = f"{claims} {CLAIMS} (0 allowed)"
+    if str(claims) == "1":
+        count = f"1 PersistentVolumeClaim (the limit for {CLAIMS} is 0)"
+    assert f"need {count} and {shown} {STORAGE}" in finding["message"]
 
 
 @pytest.mark.parametrize(
@@ -165,7 +168,7 @@ def test_a_claim_counts_toward_the_class_that_it_names(history):
     [quota] = explain_quotas(history)
 
     assert list_needs(quota) == {STORAGE: "15Gi", FAST_STORAGE: "3Gi"}
-    assert quota["notCounted"] == {"claims": ["PersistentVolumeClaim d"]}
+    assert quota["notCounted"] == {"storageClasses": ["PersistentVolumeClaim d"]}
 
 
 @pytest.mark.parametrize(

@@ -309,19 +309,19 @@ def test_the_reason_quotes_no_value(history):
 
 
 @pytest.mark.parametrize(
-    "claim",
+    ("claim", "reason"),
     [
-        build_claim("uploads", "30GB", storageClassName="fast"),
-        build_claim("uploads", "${SIZE}", storageClassName="fast"),
-        build_claim("uploads", "1Gi", storageClassName="${CLASS}"),
+        (build_claim("uploads", "30GB", storageClassName="fast"), "rejectedSizes"),
+        (build_claim("uploads", "${SIZE}", storageClassName="fast"), "claims"),
+        (build_claim("uploads", "1Gi", storageClassName="${CLASS}"), "storageClasses"),
     ],
 )
-def test_names_a_claim_that_it_cannot_read(history, claim):
+def test_names_a_claim_that_it_cannot_read(history, claim, reason):
     history.commit({"all.yaml": dump(build_quota({FAST_STORAGE: "9Gi"}), WEB, claim)})
 
     [quota] = explain_quotas(history)
 
-    assert quota["notCounted"] == {"claims": ["PersistentVolumeClaim uploads"]}
+    assert quota["notCounted"] == {reason: ["PersistentVolumeClaim uploads"]}
     assert list_needs(quota) == {FAST_STORAGE: None}
 
 

@@ -21,6 +21,7 @@ from qoslint.analysis.budgets.quotas import QuotaLoad, index_quotas, iter_quota_
 from qoslint.analysis.budgets.reach import QuotaReach
 from qoslint.analysis.budgets.room import (
     Activity,
+    Balance,
     BlockedActivity,
     KeyBalance,
     iter_blocked_activities,
@@ -124,10 +125,9 @@ class QuotaUse:
 
 
 @dataclass(frozen=True, eq=False)
-class QuotaBalance:
+class QuotaBalance(Balance):
     """A quota in one cluster."""
 
-    cluster: Cluster
     object: KubeObject
     hard: ResourceList
     loads: Sequence[QuotaLoad]
@@ -156,16 +156,16 @@ class QuotaBalance:
         """The limit and the need of each key."""
         return {key: KeyBalance(key, self.hard[key], self.use.find_need(key)) for key in self.hard}
 
-    @cached_property
-    def known_keys(self) -> Sequence[KeyBalance]:
-        """The keys whose usage is known, the fullest first."""
-        known = (item for item in self.keys.values() if item.need)
-        return sorted(known, key=attrgetter("fullness"), reverse=True)
-
     @property
-    def is_exceeded(self) -> bool:
-        """Whether any key is exceeded."""
-        return any(item.is_exceeded for item in self.known_keys)
+    def omissions(self) -> Mapping[str, list[str]]:
+        """The names of the workloads, objects and sources for each `Omission`."""
+        return self.use.omissions
+
+    def has_tried(self, activity: BlockedActivity) -> bool:
+        """Return whether its workload exists. Nothing is tried where the replicas do not fit."""
+        full = {find_counted_kind(key) for key, item in self.keys.items() if item.is_exceeded}
+        is_present = activity.share.name in self.use.active_names
+        return is_present and find_counted_kind(activity.key) not in full
 
     @cached_property
     def blocked(self) -> Sequence[BlockedActivity]:

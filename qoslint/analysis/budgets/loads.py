@@ -90,6 +90,8 @@ class Omission(StrEnum):
     WAITING = auto()
     """It is meant to wait, or the default scheduler does not place it."""
     UNDEPLOYED = auto()
+    ELSEWHERE = auto()
+    """It can also use other nodes."""
 
 
 class Unknown(StrEnum):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
+from operator import itemgetter
 
 from qoslint.analysis.budgets.amounts import format_total
 from qoslint.analysis.budgets.exclusive import ExclusiveKey
@@ -19,6 +20,7 @@ from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.fields import get_field
+from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import (
     OBJECT,
     BuiltinProblem,
@@ -29,7 +31,7 @@ from qoslint.core.results.findings import (
     RelatedField,
 )
 from qoslint.core.run_cache import cache_for_run
-from qoslint.core.text import format_count, join_truncated
+from qoslint.core.text import format_count, join_truncated, join_with_or
 from qoslint.k8s.api.pod import is_hugepage
 from qoslint.k8s.kubelet.allocatable import PODS
 
@@ -42,9 +44,10 @@ def iter_node_problems(whole: EvaluatedCluster) -> Iterator[Problem]:
     checked = {item.workload.object for item in whole.workloads}
     for load in loads.excesses.values():
         yield from _report_excess(load, checked, whole.cluster)
-    for load, blocked in loads.stalled_updates:
-        if blocked.share.object in checked:
-            yield _report_stalled_update(load, blocked)
+    stalled = (pair for pair in loads.stalled_updates if pair[1].share.object in checked)
+    for load, pairs in group_by(stalled, itemgetter(0)).items():
+        advice = _suggest_other_update([blocked for _, blocked in pairs])
+        yield from (_report_stalled_update(load, blocked, advice) for _, blocked in pairs)
     for load, blocked in loads.capped_autoscalers:
         if blocked.share.object in checked:
             yield _report_capped_autoscaler(load, blocked, whole.cluster)
@@ -147,12 +150,22 @@ def _suggest_capacity(key: str) -> Iterator[str]:
         yield "If pods share a device, declare the amount that the node advertises."
 
 
-def _report_stalled_update(load: NodeLoad, blocked: BlockedPods) -> Problem:
+def _suggest_other_update(stalled: Sequence[BlockedPods]) -> str:
+    """Return the advice for all workloads of one finding, whose strategies may differ."""
+    needs_node = any(isinstance(item.key, ExclusiveKey) for item in stalled)
+    remedies = ["Add a node" if needs_node else "Make room on the nodes"]
+    remedies += dict.fromkeys(item.share.surge.remedy for item in stalled)
+    sentences = []
+    if any(item.share.evaluated.workload.controller.kind == "Deployment" for item in stalled):
+        remedies.append("use the strategy Recreate")
+        sentences.append("Without a surge pod, an old pod stops before its successor is ready.")
+    capacities = (text for item in stalled for text in _suggest_capacity(item.key))
+    return " ".join((f"{join_with_or(remedies)}.", *sentences, *dict.fromkeys(capacities)))
+
+
+def _report_stalled_update(load: NodeLoad, blocked: BlockedPods, advice: str) -> Problem:
     share = blocked.share
     surge = "its surge pod" if share.surge.pods == 1 else f"its {share.surge.pods} surge pods"
-    remedy = share.surge.remedy
-    if share.evaluated.workload.controller.kind == "Deployment":
-        remedy += ", or use the strategy Recreate. Either stops a pod before its successor is ready"
     return BuiltinProblem(
         _locate_field(share.evaluated.workload.controller, "strategy", "replicas"),
         f"{OBJECT} cannot be updated while the other pods run: "
@@ -160,7 +173,7 @@ def _report_stalled_update(load: NodeLoad, blocked: BlockedPods) -> Problem:
         _relate_profiles(load),
         object_label=share.label,
         group_key=f"updates on {load.budget.label}",
-        help=" ".join((f"Make room on the nodes, or {remedy}.", *_suggest_capacity(blocked.key))),
+        help=advice,
         contributors=_list_all_contributors(load),
         full_nodes=FullNodes(load.profiles, is_rollout=True),
     )

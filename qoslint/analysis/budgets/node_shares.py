@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, fields, replace
 from enum import StrEnum, auto
 from itertools import chain
+from operator import attrgetter
 
 from qoslint.analysis.budgets.exclusive import iter_exclusive_keys
 from qoslint.analysis.budgets.loads import Demand, Omission, PodShare
@@ -18,7 +19,7 @@ from qoslint.analysis.scheduling import find_unschedulable
 from qoslint.analysis.smallest_pods import shrink_cluster
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
 from qoslint.cluster.admission.definitions import group_definitions
-from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload, explain_unknown_size
 from qoslint.cluster.admission.lifecycle import has_finishing_pods
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.images import is_pause_image
@@ -75,14 +76,17 @@ class Obstacle(StrEnum):
 
 def find_obstacle(evaluated: EvaluatedCluster) -> Obstacle | None:
     """Return why the pods of a cluster may not all need its declared nodes, or None."""
-    cluster, whole = evaluated.cluster, evaluated.whole or evaluated
+    cluster = evaluated.cluster
     if not cluster.is_environment:
         return Obstacle.NO_ENVIRONMENT
     if any(node.pods or node.lacks_other_profiles for node in cluster.nodes):
         return Obstacle.SOME_NODES
-    if cluster.is_guessed and cluster.evidence in cluster.inventory.graph.evidence.values():
-        namespaces = {item.namespace for item in whole.workloads}
-        words = chain.from_iterable(map(ENVIRONMENT_WORD.findall, namespaces))
+    graph = cluster.inventory.graph
+    if cluster.is_guessed and cluster.evidence in graph.evidence.values():
+        # The context has the workloads of the hub, which are guessed to run in every environment.
+        names = {item.namespace for item in include_context(evaluated).workloads}
+        names.update(graph.environments & {cluster.name})
+        words = chain.from_iterable(map(ENVIRONMENT_WORD.findall, names))
         if len(set(map(split_variant, words))) > 1:
             return Obstacle.MERGED_ENVIRONMENTS
     return None
@@ -112,10 +116,11 @@ def count_node_demand(whole: EvaluatedCluster) -> Demand:
     keys = {key for share in placed for key in share.usage}
     shrunk = set(evaluated.workloads).difference(written.workloads)
     deployed = [item for item, share in found.items() if share is not Omission.UNDEPLOYED]
-    demand = count_pod_demand(PodUsers(deployed, found.get, shrunk), keys, evaluated)
+    users = PodUsers(deployed, found.get, shrunk, attrgetter("label"), explain_unknown_size)
+    demand = count_pod_demand(users, keys, evaluated)
     # They are only named, so that a copy which nothing deploys does not hide the real workload.
     undeployed = [item for item, share in found.items() if share is Omission.UNDEPLOYED]
-    left_out = count_pod_demand(PodUsers(undeployed, found.get, ()), keys, evaluated)
+    left_out = count_pod_demand(users._replace(workloads=undeployed), keys, evaluated)
     return Demand(demand.shares, demand.uncertainties | left_out.uncertainties)
 
 
@@ -159,6 +164,7 @@ def _place_share(share: PodShare, kubelets: Sequence[Kubelet]) -> NodeShare | Om
         return Omission.UNKNOWN if kind == DAEMON_SET else Omission.UNSCHEDULABLE
 
     own = {field.name: getattr(share, field.name) for field in fields(share)}
+    own["name"] = share.label  # The users of nodes are in several namespaces.
     own["usage"] = share.usage.with_items(dict.fromkeys(iter_exclusive_keys(evaluated), ONE))
     # Nobody asked for KEDA's default maximum.
     if any(get_at_path(item.object.data, item.max_path) is None for item in share.scalers):

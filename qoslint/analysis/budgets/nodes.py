@@ -239,7 +239,7 @@ def build_node_load(pools: Iterable[Pool], shares: Iterable[NodeShare]) -> NodeL
         amounts = [(pool.size, pool.get_allocatable(key)) for pool in by_name.values()]
         if all(amount is not None for _, amount in amounts):
             total = sum(size * (amount or 0) for size, amount in amounts)
-            limits[key] = quantity_from_nanos(total, QuantityFormat.BINARY_SI)
+            limits[key] = quantity_from_nanos(total, QuantityFormat.DECIMAL_SI)
     noun = "node profile" if len(names) == 1 else "node profiles"
     budget = Budget(f"{noun} {join_truncated(by_name)}", ResourceList(limits))
     return NodeLoad(budget, Demand(members), by_name, members)
@@ -265,6 +265,11 @@ class ClusterLoads:
     demand: Demand = Demand()  # noqa: RUF009
     """All pods, including those that can use a pool of unknown size."""
 
+    @property
+    def shares(self) -> Sequence[NodeShare]:
+        """The shares of `demand`."""
+        return cast("Sequence[NodeShare]", self.demand.shares)
+
     @cached_property
     def excesses(self) -> Mapping[frozenset[str], NodeLoad]:
         """The exceeded loads. A set is left out if only the pods of an exceeded part exceed it."""
@@ -282,7 +287,7 @@ class ClusterLoads:
     def stalled_updates(self) -> Sequence[tuple[NodeLoad, BlockedPods]]:
         """Each workload that cannot be updated, with the smallest set that shows it."""
         found: dict[object, tuple[NodeLoad, BlockedPods]] = {}
-        for load in self._fixed_loads:
+        for load in self.fixed_loads:
             for blocked in load.find_stalled_updates():
                 found.setdefault(blocked.share.identity, (load, blocked))
         return list(found.values())
@@ -290,12 +295,12 @@ class ClusterLoads:
     @cached_property
     def capped_autoscalers(self) -> Sequence[tuple[NodeLoad, BlockedPods]]:
         """Each workload that cannot reach its maximum, with the set that allows the fewest pods."""
-        found = [(load, i) for load in self._fixed_loads for i in load.find_capped_autoscalers()]
+        found = [(load, i) for load in self.fixed_loads for i in load.find_capped_autoscalers()]
         by_share = group_by(found, lambda pair: pair[1].share.identity)
         return [min(pairs, key=lambda pair: pair[1].spare) for pairs in by_share.values()]
 
     @cached_property
-    def _fixed_loads(self) -> Sequence[NodeLoad]:
+    def fixed_loads(self) -> Sequence[NodeLoad]:
         """The sets that cannot grow. Where the replicas do not fit, only that matters."""
         full = frozenset[str]().union(*self.excesses)
         loads = self.loads.values()

@@ -38,6 +38,11 @@ from qoslint.k8s.api.features import Features
 from qoslint.k8s.api.pod import Pod, ResourceList
 
 
+def name_workload(evaluated: EvaluatedWorkload) -> str:
+    """Return a label without the namespace, such as `Deployment api`."""
+    return f"{evaluated.workload.object.kind} {evaluated.workload.name}"
+
+
 class PodUsers(NamedTuple):
     """The workloads that a budget reaches."""
 
@@ -46,6 +51,10 @@ class PodUsers(NamedTuple):
     """The share of a workload, or why it has none. None means that it certainly uses nothing."""
     shrunk: Container[EvaluatedWorkload]
     """The workloads whose pod `shrink_cluster` has replaced, and so may be larger."""
+    name: Callable[[EvaluatedWorkload], str] = name_workload
+    """What tells a workload from the other users."""
+    explain_unknown: Callable[[EvaluatedWorkload], str] = explain_unknown_rank
+    """Why too little is known about a pod. The scopes of a quota can depend on its priority."""
 
 
 def build_pod_shares(
@@ -90,17 +99,13 @@ def _build_share(
     )
 
 
-def name_workload(evaluated: EvaluatedWorkload) -> str:
-    """Return a label without the namespace, such as `Deployment api`."""
-    return f"{evaluated.workload.object.kind} {evaluated.workload.name}"
-
-
 def count_pod_demand(users: PodUsers, keys: Collection[str], cluster: EvaluatedCluster) -> Demand:
     """Return the demand of some workloads. `keys` decide which definition is the smallest."""
     active = [i for i in users.workloads if {FINISHED, SUPERSEDED}.isdisjoint(i.workload.tags)]
     found = {item: users.find_share(item) for item in active}
     shares = {item: share for item, share in found.items() if isinstance(share, PodShare)}
-    replicas, alternatives = _choose_definitions(filter(is_counted, active), shares, keys)
+    lasting = dict.fromkeys(item for item in active if is_counted(item, users.explain_unknown))
+    replicas, alternatives = _choose_definitions(lasting, shares, keys)
     jobs, _ = _choose_definitions(filter(is_counted_job, active), shares, keys)
     recurring = [shares[i] for i in shares if is_recurring(i) and _has_known_size(i)]
 
@@ -111,17 +116,23 @@ def count_pod_demand(users: PodUsers, keys: Collection[str], cluster: EvaluatedC
     counted = {share.identity for share in replicas}
     for item, share in found.items():
         identity = identify_workload(item)
-        facts = list(_iter_unknown_facts(item, share, identity in counted, cluster))
+        facts = list(
+            _iter_unknown_facts(item, share, identity in counted, item in lasting, cluster)
+        )
         if item in users.shrunk and share and identity in counted:
             facts.append((Omission.ADDITIONS, Unknown.SIZE))
-        uncertainties.update(Uncertainty(identity, name_workload(item), *fact) for fact in facts)
+        uncertainties.update(Uncertainty(identity, users.name(item), *fact) for fact in facts)
     finishing = [share for item, share in shares.items() if has_finishing_pods(item)]
     return Demand(replicas, frozenset(uncertainties), alternatives, finishing, jobs, recurring)
 
 
-def is_counted(evaluated: EvaluatedWorkload) -> bool:
+def is_counted(
+    evaluated: EvaluatedWorkload,
+    explain_unknown: Callable[[EvaluatedWorkload], str] = explain_unknown_rank,
+) -> bool:
     """Return whether a workload keeps its pods, and a lower bound of their size is known."""
-    return has_lasting_pods(evaluated) and _has_known_size(evaluated)
+    is_known = _has_known_minimum(evaluated) or not explain_unknown(evaluated)
+    return is_known and has_lasting_pods(evaluated)
 
 
 def is_counted_job(evaluated: EvaluatedWorkload) -> bool:
@@ -179,6 +190,7 @@ def _iter_unknown_facts(
     evaluated: EvaluatedWorkload,
     share: PodShare | Omission | None,
     is_in_sum: bool,
+    is_countable: bool,
     cluster: EvaluatedCluster,
 ) -> Iterator[tuple[Omission, Unknown]]:
     """Yield each reason why a workload may need more than is counted."""
@@ -188,7 +200,7 @@ def _iter_unknown_facts(
         yield share, Unknown.SHARE
         return
     if not is_in_sum and not has_finishing_pods(evaluated):
-        yield Omission.ADDITIONS if is_counted(evaluated) else Omission.UNKNOWN, Unknown.SHARE
+        yield Omission.ADDITIONS if is_countable else Omission.UNKNOWN, Unknown.SHARE
         return
     if evaluated.workload.object.kind == DAEMON_SET:
         yield Omission.NODES, Unknown.MAXIMUM

@@ -1,4 +1,4 @@
-"""The room in a budget, for the views: a need beside its limit, and what QOS803 finds no room for.
+"""The room in a budget, for the views: a need beside its limit, and what has no room.
 
 All amounts are in billionths of their unit.
 """
@@ -6,12 +6,18 @@ All amounts are in billionths of their unit.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from abc import ABC, abstractmethod
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from enum import Enum, auto
 from fractions import Fraction
+from functools import cached_property
+from operator import attrgetter
 from typing import NamedTuple
 
-from qoslint.analysis.budgets.loads import Load, Need, Share
+from qoslint.analysis.budgets.amounts import format_limit, format_total
+from qoslint.analysis.budgets.loads import Demand, Load, Need, Share
+from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.k8s.api.quantity import Quantity
 
 
@@ -22,6 +28,15 @@ class KeyBalance(NamedTuple):
     limit: Quantity
     need: Need | None
     """None if the usage is unknown."""
+    is_computed: bool = False
+    """Whether the limit is a total, such as that of nodes, which nobody wrote in some unit."""
+
+    @property
+    def limit_text(self) -> str:
+        """The limit as a readable amount."""
+        if self.is_computed:
+            return format_total(self.limit.nanos, self.key)
+        return format_limit(self.limit, self.key)
 
     @property
     def needed(self) -> int:
@@ -60,6 +75,52 @@ class BlockedActivity(NamedTuple):
     activity: Activity
     share: Share
     key: str
+
+
+@dataclass(frozen=True, eq=False)
+class Balance(ABC):
+    """A budget in one cluster, as the views show it."""
+
+    cluster: Cluster
+
+    @property
+    @abstractmethod
+    def label(self) -> str:
+        """The display name."""
+
+    @property
+    @abstractmethod
+    def keys(self) -> Mapping[str, KeyBalance]:
+        """The limit and the need of each key."""
+
+    @property
+    @abstractmethod
+    def omissions(self) -> Mapping[str, list[str]]:
+        """The names of the workloads, objects and sources for each `Omission`."""
+
+    @property
+    @abstractmethod
+    def blocked(self) -> Sequence[BlockedActivity]:
+        """What the budget's rule finds no room for, beside the replicas."""
+
+    @abstractmethod
+    def get_demand(self, key: str) -> Demand:
+        """Return the demand of the kind of object that a key counts."""
+
+    @abstractmethod
+    def has_tried(self, activity: BlockedActivity) -> bool:
+        """Return whether `blocked` would have an activity of another revision without room."""
+
+    @cached_property
+    def known_keys(self) -> Sequence[KeyBalance]:
+        """The keys whose usage is known, the fullest first."""
+        known = (item for item in self.keys.values() if item.need)
+        return sorted(known, key=attrgetter("fullness"), reverse=True)
+
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether any key is exceeded."""
+        return any(item.is_exceeded for item in self.known_keys)
 
 
 def iter_blocked_activities(load: Load) -> Iterator[BlockedActivity]:

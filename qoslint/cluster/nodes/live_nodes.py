@@ -20,6 +20,7 @@ from typing import NamedTuple
 
 from qoslint.cluster.nodes.kubelet import TYPE_META
 from qoslint.cluster.nodes.kubelet_flags import KUBELET_FLAGS
+from qoslint.cluster.nodes.profile import MAX_COUNT_HINT
 from qoslint.core.errors import UsageError
 from qoslint.core.fields import as_list, as_mapping, as_str, as_string_map
 from qoslint.core.schema import Json
@@ -166,7 +167,7 @@ def format_profiles_yaml(imported: ImportedProfiles) -> str:
     lines = [f"# {' '.join(note.split())}" for note in imported.notes]
     if imported.kubernetes:
         lines.append(f'kubernetes: "{imported.kubernetes}"')
-    lines.append("nodes:")
+    lines += [MAX_COUNT_HINT, "nodes:"]
     try:
         for profile in imported.profiles:
             first, *others = format_block(profile, 4, 2)

@@ -100,6 +100,9 @@ NO_PROFILE_HELP = (
 )
 """Help text for a cluster without node profiles."""
 
+MAX_COUNT_HINT = "# Give a profile maxCount, its most nodes, to fail a change that overfills them."
+"""A comment for a printed configuration. No import can tell whether a pool may grow."""
+
 
 class ProfileError(ValueError):
     """An invalid value in a node or injector profile. The message follows its field path."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from functools import cache
+from typing import TypeAlias
 
 from qoslint.analysis.budgets.balances import (
     QuotaBalance,
@@ -16,16 +17,17 @@ from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.grouping import group_by
 from qoslint.diff.matching import pair_clusters
-from qoslint.diff.quotas import BalancePair
 from qoslint.gate.comparing.files import ChangedFiles
 from qoslint.gate.comparing.gaps import build_unread_test
 from qoslint.k8s.admission.object_counts import POD_KIND, find_counted_kind
 from qoslint.project.state import ProjectState
 
+_QuotaPair: TypeAlias = tuple[QuotaBalance | None, QuotaBalance | None]
+
 
 def pair_quota_balances(
     base: ProjectState, head: ProjectState, files: ChangedFiles
-) -> Iterator[BalancePair]:
+) -> Iterator[_QuotaPair]:
     """Yield the quotas of the selected namespaces, as far as the two revisions can be compared."""
     is_unread_at_head = _extend_test(build_unread_test(base, head, files.find_successor))
     is_unread_at_base = _extend_test(build_unread_test(head, base, files.find_origin))
@@ -51,7 +53,7 @@ def _extend_test(is_unread: Callable[[KubeObject], bool]) -> Callable[[QuotaBala
     return lambda balance: is_unread(balance.object) or has_unread_user(balance.use)
 
 
-def _pair_balances(base: ProjectState, head: ProjectState) -> Iterator[BalancePair]:
+def _pair_balances(base: ProjectState, head: ProjectState) -> Iterator[_QuotaPair]:
     for pair in pair_clusters(base.all_clusters, head.all_clusters):
         sides = list(zip(pair, (base, head), strict=True))
         namespaces: set[str] = set()  # Only the selected ones are certain to be loaded whole.

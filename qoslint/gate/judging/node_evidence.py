@@ -11,6 +11,7 @@ This only records evidence, and `core.results.verdicts` decides.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import cached_property
@@ -20,7 +21,6 @@ from qoslint.analysis.budgets.loads import Demand, Omission, Share
 from qoslint.analysis.budgets.node_shares import COMMON_RESOURCES
 from qoslint.analysis.budgets.nodes import ClusterLoads, NodeLoad, compute_node_loads
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.admission.definitions import identify_workload
 from qoslint.core.results.doubts import Doubt, DoubtKind
 from qoslint.core.results.findings import FullNodes, ObjectId
 from qoslint.core.results.verdicts import Evidence, Fault
@@ -31,6 +31,9 @@ from qoslint.gate.comparing.comparison import ComparedRevisions
 from qoslint.gate.judging.budget_doubts import BudgetDoubts
 from qoslint.k8s.api.pod import ResourceList
 from qoslint.k8s.kubelet.allocatable import PODS
+from qoslint.project.selection.types import name_target
+from qoslint.renderers.parsing import get_resource_id
+from qoslint.source.document import Document
 
 
 class NodeEvidence:
@@ -85,19 +88,18 @@ class NodeEvidence:
         unknown = (item for item in base.uncertainties if item.omission is not Omission.UNDEPLOYED)
         proven = self._doubts.get_proven(head, Demand(base.shares, frozenset(unknown)))
         counted = {share.identity for share in base.shares}
-        regrouped = set(self._iter_regrouped(before, after)) - counted
-        return (share for share in proven.shares if share.identity not in regrouped)
+        for share in proven.shares:
+            if share.identity in counted or not self._is_regrouped(share.object.document, before):
+                yield share
 
-    def _iter_regrouped(
-        self, before: EvaluatedCluster, after: EvaluatedCluster
-    ) -> Iterator[Hashable]:
-        """Yield the identities of the workloads that only a corrected guess adds to a cluster."""
-        find_head_clusters = self._compared.regrouping.find_head_clusters
-        for other in self._compared.base.all_clusters:
-            for item in other.workloads if other is not before else ():
-                document = item.workload.object.document
-                if after.cluster.name in find_head_clusters(document, other.cluster.name):
-                    yield identify_workload(item)
+    def _is_regrouped(self, document: Document, before: EvaluatedCluster) -> bool:
+        """Return whether an object is deployed as before, but has left another cluster or variant.
+
+        Only a corrected guess or configuration does that, so its pods may have been here already.
+        """
+        former = self._base_groups.get(_identify_deployment(document), set())
+        current = self._compared.head.selector.router.find_names(document.source.route)
+        return bool(former - current - {before.cluster.name})
 
     def _iter_node_doubts(self, load: NodeLoad) -> Iterator[Doubt]:
         """Yield each reason why the real nodes may hold more than their profiles say."""
@@ -135,9 +137,23 @@ class NodeEvidence:
         return served > 1
 
     @cached_property
+    def _base_groups(self) -> Mapping[Hashable, set[str]]:
+        groups = defaultdict(set)
+        for evaluated in self._compared.base.all_clusters:
+            for item in evaluated.workloads:
+                deployment = _identify_deployment(item.workload.object.document)
+                groups[deployment].add(evaluated.cluster.name)
+        return groups
+
+    @cached_property
     def _pairs(self) -> Mapping[str, tuple[EvaluatedCluster | None, EvaluatedCluster]]:
         pairs = pair_clusters(self._compared.base.all_clusters, self._compared.head.all_clusters)
         return {after.cluster.name: (before, after) for before, after in pairs if after}
+
+
+def _identify_deployment(document: Document) -> Hashable:
+    name, route = name_target(document)
+    return name, route.ends, get_resource_id(document.data)[1:]
 
 
 def _has_fit(before: EvaluatedCluster, profiles: frozenset[str]) -> bool:

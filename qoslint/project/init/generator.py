@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.names import STANDALONE
+from qoslint.cluster.nodes.profile import MAX_COUNT_HINT
 from qoslint.config.file import parse_config_text
 from qoslint.config.loader import Config, load_config
 from qoslint.config.lookup import CONFIG_FILE_NAME, ProjectInputs
@@ -111,6 +112,7 @@ def _iter_lines(
     owners = {hint: _find_owners(hint, clusters) for hint in hints}
     shared = [hint for hint in hints if not owners[hint]]
     yield _build_version_line(shared, "")
+    yield MAX_COUNT_HINT
     yield from _iter_list("nodes", shared, "")
     if not any(hint.key == "nodes" for hint in hints):
         yield AnnotatedLine(

@@ -32,7 +32,7 @@ QosClassJson: TypeAlias = Annotated[str, Choices(*QOSClass)]
 QuantitiesJson: TypeAlias = dict[str, str]
 """Canonical quantities by resource name."""
 OmissionsJson: TypeAlias = dict[str, list[str]]
-"""By reason, the workloads, claims and sources that may need more of a quota than is counted."""
+"""By reason, the workloads, claims and sources that may need more than is counted."""
 
 
 class LocationJson(TypedDict):
@@ -70,19 +70,33 @@ class RejectionJson(TypedDict):
     """The API server's message."""
 
 
-class QuotaKeyJson(TypedDict):
-    """A key of a ResourceQuota. It has only `hard` if its usage is unknown."""
+class BudgetKeyJson(TypedDict):
+    """A key of a quota, or a resource of nodes. It has only `hard` if its usage is unknown."""
 
     key: str
     hard: str
+    """The limit. For nodes, it is the sum of their allocatable amounts."""
     needed: NotRequired[str]
     """The minimum for all replicas, claims or objects."""
     left: NotRequired[str]
-    """Negative if the quota is exceeded."""
+    """Negative if the limit is exceeded."""
     rollout: NotRequired[str]
     """What the largest rollout needs in addition."""
     autoscalers: NotRequired[str]
     """What all autoscalers need in addition at their maximum."""
+
+
+class BudgetUserJson(TypedDict):
+    """The pods or the claims of a workload, or one object such as a PersistentVolumeClaim."""
+
+    name: str
+    count: int
+    maxCount: int
+    """The number at an autoscaler's maximum."""
+    usage: QuantitiesJson
+    """The usage of `count` pods or claims, by key."""
+    noRoomIn: NotRequired[str]
+    """For an entry of `jobs` that does not fit beside the replicas, a key that lacks the room."""
 
 
 class QuotaShareJson(TypedDict):
@@ -90,7 +104,7 @@ class QuotaShareJson(TypedDict):
 
     quota: str
     needed: str
-    total: QuotaKeyJson
+    total: BudgetKeyJson
     summary: str
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.budgets.amounts import format_limit, format_total
+from qoslint.analysis.budgets.amounts import format_total
 from qoslint.analysis.budgets.room import KeyBalance
 from qoslint.reports.common.console import Cell, styled
 
@@ -20,7 +20,7 @@ LEGEND = (
 def describe_need(balance: KeyBalance) -> str:
     """Return the need and the limit, such as `5Gi of 8Gi`."""
     needed = format_total(balance.needed, balance.key) if balance.need else "an unknown part"
-    return f"{needed} of {format_limit(balance.limit, balance.key)}"
+    return f"{needed} of {balance.limit_text}"
 
 
 def describe_room(balance: KeyBalance) -> str:
@@ -38,8 +38,8 @@ def describe_change(old: KeyBalance | None, new: KeyBalance | None) -> str:
     if not new.need and not (old and old.need):
         change = "there is a new limit of"
         if old:
-            change = f"the limit changes from {format_limit(old.limit, old.key)} to"
-        return f"{change} {format_limit(new.limit, new.key)}, and its usage is unknown"
+            change = f"the limit changes from {old.limit_text} to"
+        return f"{change} {new.limit_text}, and its usage is unknown"
     text = describe_need(new)
     if old is None:
         text = f"the limit is new, {text}"
@@ -60,7 +60,7 @@ def format_figures(balance: KeyBalance) -> Iterator[Cell]:
     key, limit = balance.key, balance.limit
     percentage = f" ({100 * balance.needed // limit.nanos}%)" if limit.nanos else ""
     yield f"{format_total(balance.needed, key)}{percentage}"
-    yield format_limit(limit, key)
+    yield balance.limit_text
     if balance.is_exceeded:
         yield styled(describe_room(balance), "error")
     else:

@@ -131,6 +131,7 @@ class NodeProfileJson(TypedDict):
     filesystems: Annotated[str, Choices(*FilesystemLayout)]
     disks: QuantitiesJson
     count: int | None
+    maxCount: int | None
     at: LocationJson | None
     """The location that defines or names the profile."""
     approximate: ApproximationJson | None
@@ -192,6 +193,7 @@ def _serialize_node_profile(kubelet: Kubelet, serialize_ref: RefSerializer) -> N
         "filesystems": str(node.filesystems),
         "disks": serialize_quantities(node.disks),
         "count": node.count,
+        "maxCount": node.max_count,
         "at": serialize_ref(node.ref),
         "approximate": approximation
         and {"source": approximation.source, "maxMemory": approximation.max_memory.canonical()},

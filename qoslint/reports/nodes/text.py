@@ -95,6 +95,8 @@ def _describe_problems(document: NodesDocument) -> Iterator[str]:
 
 def _describe_profile(profile: NodeProfileJson) -> Iterator[Block]:
     count = f", {format_count(profile['count'], 'node')}" if profile["count"] else ""
+    if profile["maxCount"]:
+        count += f", at most {format_count(profile['maxCount'], 'node')}"
     title = (
         f"{profile['name']}: kubelet {profile['version']}, {profile['os']}, cgroup "
         f"{profile['cgroup']}{count}"

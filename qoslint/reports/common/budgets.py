@@ -1,4 +1,4 @@
-"""What `explain`, `diff` and the summary of a change all say about a quota."""
+"""What `explain`, `diff` and the summary of a change all say about a budget."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ from collections.abc import Iterable
 
 from qoslint.analysis.budgets.amounts import format_exact
 from qoslint.analysis.budgets.claims import ClaimOmission
-from qoslint.analysis.budgets.loads import Omission
+from qoslint.analysis.budgets.loads import Omission, Share
 from qoslint.analysis.budgets.room import KeyBalance
 from qoslint.k8s.admission.object_counts import POD_KIND, find_counted_kind
 from qoslint.k8s.admission.volume_claims import CLAIM_KIND
-from qoslint.reports.common.documents import QuotaKeyJson
+from qoslint.reports.common.documents import BudgetKeyJson, BudgetUserJson
 
 OMISSION_LABELS: dict[str, str] = {
     Omission.REJECTED: "pods that the API server rejects",
@@ -21,6 +21,10 @@ OMISSION_LABELS: dict[str, str] = {
     Omission.OBJECTS: "objects whose existence or type is uncertain",
     Omission.NODES: "one pod for each further node",
     Omission.ADDITIONS: "sidecars, larger definitions or other additions",
+    Omission.UNSCHEDULABLE: "pods that fit on no declared node",
+    Omission.WAITING: "pods that are meant to wait, or that the default scheduler does not place",
+    Omission.UNDEPLOYED: "samples, and workloads that Argo CD or Flux does not deploy",
+    Omission.ELSEWHERE: "pods that can also use other nodes",
     ClaimOmission.REJECTED_SIZE: "claim sizes that the API server rejects",
 }
 UNKNOWN_CLASS = "Counted for every key except those of a storage class, since the class is unknown"
@@ -32,13 +36,23 @@ def select_object_keys(keys: Iterable[str]) -> list[str]:
     return [key for key in keys if find_counted_kind(key) not in (None, POD_KIND, CLAIM_KIND)]
 
 
-def serialize_quota_key(balance: KeyBalance) -> QuotaKeyJson:
-    """Return the exact figures of one key of a quota."""
+def serialize_key(balance: KeyBalance) -> BudgetKeyJson:
+    """Return the exact figures of one key of a budget."""
     key = balance.key
-    figures: QuotaKeyJson = {"key": key, "hard": balance.limit.canonical()}
+    hard = (
+        format_exact(balance.limit.nanos, key) if balance.is_computed else balance.limit.canonical()
+    )
+    figures: BudgetKeyJson = {"key": key, "hard": hard}
     if need := balance.need:
         figures["needed"] = format_exact(need.minimum, key)
         figures["left"] = format_exact(balance.left, key)
         figures["rollout"] = format_exact(need.rollout, key)
         figures["autoscalers"] = format_exact(need.autoscalers, key)
     return figures
+
+
+def serialize_user(share: Share, keys: Iterable[str]) -> BudgetUserJson:
+    """Return the number of a share's pods or objects, and what they use of some keys."""
+    used = (key for key in keys if key in share.usage)
+    usage = {key: format_exact(share.compute_usage(key), key) for key in used}
+    return {"name": share.name, "count": share.count, "maxCount": share.max_count, "usage": usage}

@@ -1,4 +1,4 @@
-"""What a change does to a ResourceQuota: the difference between two of its balances."""
+"""What a change does to a quota or to some nodes: the difference between two of its balances."""
 
 from __future__ import annotations
 
@@ -7,14 +7,12 @@ from dataclasses import dataclass
 from functools import cache
 from typing import NamedTuple, TypeAlias
 
-from qoslint.analysis.budgets.balances import QuotaBalance
 from qoslint.analysis.budgets.loads import Demand, Need
-from qoslint.analysis.budgets.room import Activity, BlockedActivity, KeyBalance
-from qoslint.k8s.admission.object_counts import find_counted_kind
+from qoslint.analysis.budgets.room import Activity, Balance, BlockedActivity, KeyBalance
 from qoslint.k8s.admission.resource_quotas import is_claim_quota_key
 
-BalancePair: TypeAlias = tuple[QuotaBalance | None, QuotaBalance | None]
-"""A quota before and after a change. A revision without the quota has None."""
+BalancePair: TypeAlias = tuple[Balance | None, Balance | None]
+"""A budget before and after a change. A revision without the budget has None."""
 
 
 class KeyChange(NamedTuple):
@@ -31,11 +29,11 @@ class KeyChange(NamedTuple):
 
 
 @dataclass(frozen=True, kw_only=True)
-class QuotaChange:
-    """A quota whose need, limit or room changes in one cluster."""
+class BudgetChange:
+    """A budget whose need, limit or room changes in one cluster."""
 
-    before: QuotaBalance | None
-    after: QuotaBalance | None
+    before: Balance | None
+    after: Balance | None
     keys: Sequence[KeyChange]
     """The exceeded keys come first."""
     blocked: Sequence[BlockedActivity]
@@ -48,8 +46,8 @@ class QuotaChange:
     """Whether a workload or claim needs less storage, which deletes no existing claim."""
 
     @property
-    def latest(self) -> QuotaBalance:
-        """The quota after the change, or before its removal."""
+    def latest(self) -> Balance:
+        """The budget after the change, or before its removal."""
         balance = self.after or self.before
         assert balance is not None
         return balance
@@ -60,21 +58,23 @@ class _Movement(NamedTuple):
     has_decrease: bool
 
 
-def compare_balances(pairs: Iterable[BalancePair]) -> list[QuotaChange]:
-    """Return the quotas that differ: first the exceeded ones, then those that leave too little."""
+def compare_balances(pairs: Iterable[BalancePair]) -> list[BudgetChange]:
+    """Return the budgets that differ: first the exceeded ones, then those that leave too little."""
     compare_users = cache(_compare_users)  # Many quotas can have the same users.
     changes = []
     for old, new in pairs:
         blocked, unblocked = _list_blocked(old, new), _list_unblocked(old, new)
         keys = list(_compare_keys(old, new, {item.key for item in (*blocked, *unblocked)}))
-        if not keys:
+        # Slots and host ports can run out, or be freed, while every sum stays the same.
+        has_flipped = old and new and old.is_exceeded != new.is_exceeded
+        if not (keys or blocked or unblocked or has_flipped):
             continue
         movements = {}
         if old and new:
             for key in old.keys.keys() & new.keys.keys():
                 movements[key] = compare_users(old.get_demand(key), new.get_demand(key), key)
         claim_keys = filter(is_claim_quota_key, movements)
-        change = QuotaChange(
+        change = BudgetChange(
             before=old,
             after=new,
             keys=sorted(keys, key=lambda item: not item.is_exceeded),
@@ -87,7 +87,7 @@ def compare_balances(pairs: Iterable[BalancePair]) -> list[QuotaChange]:
     return sorted(changes, key=_measure_urgency, reverse=True)
 
 
-def _measure_urgency(change: QuotaChange) -> tuple[bool, ...]:
+def _measure_urgency(change: BudgetChange) -> tuple[bool, ...]:
     """An excess that the change causes is more urgent than one that it leaves."""
     exceeded = [item for item in change.keys if item.is_exceeded]
     is_new = any(not (item.before and item.before.is_exceeded) for item in exceeded)
@@ -95,7 +95,7 @@ def _measure_urgency(change: QuotaChange) -> tuple[bool, ...]:
 
 
 def _compare_keys(
-    old: QuotaBalance | None, new: QuotaBalance | None, blocking: set[str]
+    old: Balance | None, new: Balance | None, blocking: set[str]
 ) -> Iterator[KeyChange]:
     """Yield the keys whose figures differ, and those in `blocking`."""
     before, after = old.keys if old else {}, new.keys if new else {}
@@ -116,28 +116,24 @@ def _omit_rollout(need: Need) -> Need:
     return need._replace(rollout=0)
 
 
-def _index_blocked(balance: QuotaBalance | None) -> Mapping[tuple[Activity, str], BlockedActivity]:
+def _index_blocked(balance: Balance | None) -> Mapping[tuple[Activity, str], BlockedActivity]:
     return {(item.activity, item.share.name): item for item in balance.blocked} if balance else {}
 
 
-def _list_blocked(old: QuotaBalance | None, new: QuotaBalance | None) -> list[BlockedActivity]:
+def _list_blocked(old: Balance | None, new: Balance | None) -> list[BlockedActivity]:
     before = _index_blocked(old)
     return [item for identity, item in _index_blocked(new).items() if identity not in before]
 
 
-def _list_unblocked(old: QuotaBalance | None, new: QuotaBalance | None) -> list[BlockedActivity]:
+def _list_unblocked(old: Balance | None, new: Balance | None) -> list[BlockedActivity]:
     if old is None or new is None:
         return []
-    # `blocked` has nothing for a kind of object whose replicas do not fit, which is no room either.
-    full = {find_counted_kind(key) for key, item in new.keys.items() if item.is_exceeded}
     after, unblocked = _index_blocked(new), []
     for identity, item in _index_blocked(old).items():
-        is_present = item.share.name in new.use.active_names
         # The old pods of a workload that is now rejected or unknown may keep their room.
         former, latter = old.get_demand(item.key), new.get_demand(item.key)
         is_less_known = bool(latter.uncertainties - former.uncertainties)
-        is_roomy = not is_less_known and find_counted_kind(item.key) not in full
-        if is_present and is_roomy and identity not in after:
+        if identity not in after and not is_less_known and new.has_tried(item):
             unblocked.append(item)
     return unblocked
 

@@ -1,0 +1,167 @@
+"""How much of each set of node profiles is needed, and what that minimum leaves out.
+
+The needs are those of QOS815. This module adds two answers that are never findings, both for
+today's nodes: whether the memory limits can exceed them, and whether one of them can be lost.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import NamedTuple
+
+from qoslint.analysis.budgets.exclusive import ExclusiveKey
+from qoslint.analysis.budgets.loads import Demand, Omission
+from qoslint.analysis.budgets.nodes import (
+    ClusterLoads,
+    NodeLoad,
+    Pool,
+    build_node_load,
+    compute_node_loads,
+)
+from qoslint.analysis.budgets.room import Activity, Balance, BlockedActivity, KeyBalance
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.core.results.gaps import GapCause
+from qoslint.core.text import join_truncated
+from qoslint.eviction.usage import compute_max_memory
+from qoslint.k8s.api.pod import MEMORY
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT
+from qoslint.k8s.kubelet.allocatable import PODS
+
+
+class MemoryLimits(NamedTuple):
+    """The memory limits of the pods that need some nodes, in billionths of a byte."""
+
+    total: int
+    unlimited_pods: int
+    allocatable: int
+
+    @property
+    def can_exceed(self) -> bool:
+        """Whether the pods may use more than the nodes have together."""
+        return bool(self.unlimited_pods) or self.total > self.allocatable
+
+
+@dataclass(frozen=True, eq=False)
+class NodeBalance(Balance):
+    """A set of node profiles in one cluster."""
+
+    load: NodeLoad
+    loads: ClusterLoads
+    common_omissions: Mapping[str, list[str]]
+    """What is not counted on any node of the cluster."""
+
+    @property
+    def label(self) -> str:
+        """The display name, such as `Node profile general`."""
+        noun = "Node profile" if len(self.load.pools) == 1 else "Node profiles"
+        return f"{noun} {join_truncated(self.load.pools)}"
+
+    @cached_property
+    def keys(self) -> Mapping[str, KeyBalance]:
+        """The allocatable amount and the need of each resource."""
+        return balance_resources(self.load)
+
+    @cached_property
+    def omissions(self) -> Mapping[str, list[str]]:
+        """The names of the workloads and sources for each `Omission`."""
+        profiles, elsewhere = self.load.profiles, []
+        for share in self.loads.shares:
+            is_split = share.profiles & profiles and not share.profiles <= profiles
+            if is_split and share.count and not share.is_daemon:
+                elsewhere.append(share.label)
+        if not elsewhere:
+            return self.common_omissions
+        return {**self.common_omissions, Omission.ELSEWHERE: sorted(elsewhere)}
+
+    @cached_property
+    def blocked(self) -> Sequence[BlockedActivity]:
+        """The rollouts for which QOS815 finds no room."""
+        stalled = (item for load, item in self.loads.stalled_updates if load is self.load)
+        return [BlockedActivity(Activity.ROLLOUT, i.share, i.key or PODS) for i in stalled]
+
+    def has_tried(self, activity: BlockedActivity) -> bool:
+        """Return whether its workload still runs here, and no set of nodes blocks its rollout."""
+        name = activity.share.name
+        is_present = any(share.name == name and share.count for share in self.load.shares)
+        is_stalled = any(item.share.name == name for _, item in self.loads.stalled_updates)
+        return is_present and not is_stalled and self.load in self.loads.fixed_loads
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether a larger set has all that there is to show, since no replica needs just these."""
+        if self.is_exceeded or any(not share.is_daemon for share in self.load.shares):
+            return False
+        return any(self.load.profiles < profiles for profiles in self.loads.loads)
+
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether the pods cannot all run, by their sum or by their slots."""
+        return self.load.is_exceeded
+
+    def get_demand(self, key: str) -> Demand:
+        """Return the demand of the pods, which is the same for every key."""
+        return self.load.demand
+
+    @cached_property
+    def today(self) -> NodeLoad:
+        """The load on the nodes that exist. A profile without `count` has its maximum."""
+        pools = (Pool(i.kubelet, i.node.count or i.size) for i in self.load.pools.values())
+        return build_node_load(pools, self.load.shares)
+
+    @cached_property
+    def after_node_loss(self) -> NodeLoad:
+        """The load on today's nodes, without one of those with the most memory."""
+        pools = self.today.pools.values()
+        largest = max(pools, key=lambda pool: pool.get_allocatable(MEMORY) or 0)
+        remaining = (Pool(i.kubelet, i.size - 1) if i is largest else i for i in pools)
+        return build_node_load(remaining, self.load.shares)
+
+    @cached_property
+    def memory_limits(self) -> MemoryLimits:
+        """The memory that the counted pods may use on today's nodes."""
+        total = unlimited = 0
+        for share in self.today.shares:
+            limit = compute_max_memory(share.pod, self.cluster.features)
+            if limit is None:
+                unlimited += share.count
+            else:
+                total += share.count * limit * NANOS_PER_UNIT
+        return MemoryLimits(total, unlimited, self.today.budget.limits[MEMORY].nanos)
+
+
+def balance_resources(load: NodeLoad) -> dict[str, KeyBalance]:
+    """Return the allocatable amount and the need of each resource of some nodes."""
+    balances = {}
+    for key, limit in load.budget.limits.items():
+        if not isinstance(key, ExclusiveKey):
+            balances[key] = KeyBalance(key, limit, load.demand.get_need(key), is_computed=True)
+    return balances
+
+
+def list_node_balances(evaluated: EvaluatedCluster) -> list[NodeBalance]:
+    """Return each set of profiles that QOS815 adds up in a cluster, whatever is selected of it."""
+    whole = evaluated.whole or evaluated
+    loads = compute_node_loads(whole)
+    names: dict[str, set[str]] = defaultdict(set)
+    for item in loads.demand.uncertainties:
+        names[item.omission].add(item.name)
+    names[Omission.UNRENDERED].update(_iter_unrendered(whole.cluster))
+    names[Omission.NODES].clear()  # A DaemonSet counts on each node that is counted.
+    omissions: dict[str, list[str]] = {why: sorted(names[why]) for why in Omission if names[why]}
+    return [NodeBalance(whole.cluster, load, loads, omissions) for load in loads.loads.values()]
+
+
+def _iter_unrendered(cluster: Cluster) -> Iterator[str]:
+    """Yield the targets that did not render, and may have pods in a cluster."""
+    inventory = cluster.inventory
+    for target in inventory.targets:
+        is_broken = (target.name, target.route) in inventory.targets_with_invalid_documents
+        if is_broken or target.reason not in (None, GapCause.OTHER_REVISION):
+            # What has no environment is a part of each environment.
+            is_common = cluster.variant and not inventory.graph.variants.find(target.route)
+            if is_common or cluster.contains(target.route):
+                yield target.name

@@ -1,0 +1,102 @@
+"""Text output of `qoslint explain nodes`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from operator import attrgetter
+
+from qoslint.analysis.budgets.node_balances import NodeBalance
+from qoslint.analysis.budgets.node_problems import describe_excess
+from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.core.grouping import group_by
+from qoslint.core.style import Style
+from qoslint.core.text import format_count, join_truncated
+from qoslint.reports.common.budgets import OMISSION_LABELS
+from qoslint.reports.common.console import Block, join, render, styled
+from qoslint.reports.common.nodes import describe_size
+from qoslint.reports.common.prose import append_location, format_clusters
+from qoslint.reports.explain.room import FoundNodes, describe_memory_limits, describe_node_loss
+from qoslint.reports.explain.text.budget_tables import join_names, tabulate_keys, tabulate_users
+
+_LEGEND = (
+    "NEEDED is a minimum. Jobs, unchecked input, another repository or a program may use more, so "
+    "less may be left, and it is split among the nodes. ROLLOUT is what the largest rollout needs "
+    "in addition, and AUTOSCALERS is what they add together at their maximum."
+)
+
+
+def render_room(found: FoundNodes, style: Style) -> str:
+    """Render each set of profiles once for all clusters in which it is the same."""
+    sections = []
+    for (profiles, reason), alike in group_by(
+        found.skipped, attrgetter("profiles", "reason")
+    ).items():
+        noun = "Node profile" if len(profiles) == 1 else "Node profiles"
+        title = styled(f"{noun} {join_truncated(profiles)}", "strong")
+        heading = join(title, _name_clusters([item.cluster for item in alike]))
+        sections.append(render([heading, "", reason], style))
+
+    first = {item.cluster: item for item in reversed(found.balances)}
+
+    def identify(balance: NodeBalance) -> tuple[str, str, bool, str]:
+        body = render(_build_body(balance, first[balance.cluster], style), style)
+        return balance.label, _describe_nodes(balance), balance.cluster.variant is None, body
+
+    for (label, nodes, _, body), group in group_by(found.balances, identify).items():
+        place = append_location(_name_clusters([i.cluster for i in group]), found.locate(group[0]))
+        heading = join(styled(label, "strong"), f"{place}: {nodes}")
+        sections.append(render([heading, ""], style) + body)
+    if found.balances:
+        sections.append(render([_LEGEND], style))
+    return "\n".join(sections)
+
+
+def _name_clusters(clusters: Sequence[Cluster]) -> str:
+    return format_clusters((item.name for item in clusters), clusters[0].variant is not None)
+
+
+def _describe_nodes(balance: NodeBalance) -> str:
+    """Return a phrase such as `2 nodes, at most 6`."""
+    load = balance.load
+    if load.has_maximum and all(pool.node.count for pool in load.pools.values()):
+        return f"{format_count(balance.today.size, 'node')}, at most {load.size}"
+    return describe_size(load)
+
+
+def _build_body(balance: NodeBalance, first: NodeBalance, style: Style) -> Iterator[Block]:
+    """Yield a section. Only the `first` of a cluster lists what none of its nodes counts."""
+    load, omissions, missing = balance.load, balance.omissions, []
+    if balance is not first and balance.common_omissions:
+        omissions = {why: omissions[why] for why in omissions.keys() - balance.common_omissions}
+        missing.append(f"the same as for {first.load.budget.label}")
+    missing += _describe_omissions(omissions, style)
+    if missing:
+        yield styled("Not counted:", "warning")
+        yield from (f"  - {line}" for line in missing)
+        yield ""
+
+    yield tabulate_keys(balance.keys.values(), "RESOURCE", "ALLOCATABLE")
+    yield ""
+    if load.is_exceeded:
+        yield from (styled(f"The pods cannot all run: {describe_excess(load)}.", "error"), "")
+    elif stalled := [item.share.label for item in balance.blocked]:
+        text = f"No room is left for a rollout of {join_names(stalled, style)}."
+        yield from (styled(text, "warning"), "")
+    yield f"Memory limits:  {describe_memory_limits(balance)}"
+    yield f"One node lost:  {describe_node_loss(balance)}"
+
+    # A workload that needs only some of these profiles is in their section.
+    own = [share for share in load.shares if share.is_daemon or share.profiles == load.profiles]
+    keys = [item.key for item in balance.known_keys]
+    table = tabulate_users(("WORKLOAD", "PODS"), [i for i in own if i.max_count], keys, style)
+    if blocks := list(table):
+        yield ""
+        yield from blocks
+    if len(own) < len(load.shares):
+        yield ""
+        yield "NEEDED includes the workloads that are listed under some of these profiles."
+
+
+def _describe_omissions(omissions: Mapping[str, Sequence[str]], style: Style) -> Iterator[str]:
+    for why, names in omissions.items():
+        yield f"{OMISSION_LABELS[why]}: {join_names(names, style)}"

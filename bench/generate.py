@@ -175,6 +175,35 @@ spec:
   hard: {{requests.memory: {memory}Ti}}
 """
 
+_PROFILE = """\
+  - name: pool-{number}
+    maxCount: {nodes}
+    capacity: {{cpu: 64, memory: {memory}Gi}}
+    labels: {{pool: pool-{number}, group: group-{group}}}
+"""
+
+_PLACED_DEPLOYMENT = """\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{name: app-{number}, namespace: team}}
+spec:
+  replicas: 2
+  selector: {{matchLabels: {{app: app-{number}}}}}
+  template:
+    metadata: {{labels: {{app: app-{number}}}}}
+    spec:
+      nodeSelector: {{{selector}}}
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: {{matchLabels: {{app: app-{number}}}}}
+      containers:
+        - name: app
+          image: app
+          resources: {{requests: {{cpu: 10m, memory: {memory}Mi}}, limits: {{memory: {memory}Mi}}}}
+"""
+
 _STORAGE_QUOTA = """\
 apiVersion: v1
 kind: ResourceQuota
@@ -285,6 +314,24 @@ def generate_quotas(quotas: int, pods: int) -> dict[str, str]:
         *(_generate_deployment(number, "team", rng) for number in range(pods)),
     ]
     return {"team.yaml": "---\n".join(documents)}
+
+
+def generate_pools(profiles: int, workloads: int) -> dict[str, str]:
+    """Return node profiles, and Deployments that select one of them, a group of five, or none.
+
+    Each Deployment has a size of its own. On the smallest pools, its rollout has no room.
+    """
+    config = ["nodes:\n"]
+    for number in range(profiles):
+        fields = {"nodes": 2 + number % 5 * 10, "memory": 512 + number, "group": number // 5}
+        config.append(_PROFILE.format(number=number, **fields))
+    documents = []
+    for number in range(workloads):
+        pool = number // 3 % profiles
+        selector = (f"pool: pool-{pool}", f"group: group-{pool // 5}", "")[number % 3]
+        memory = 64 + number
+        documents.append(_PLACED_DEPLOYMENT.format(number=number, selector=selector, memory=memory))
+    return {".qoslint.yaml": "".join(config), "team.yaml": "---\n".join(documents)}
 
 
 def generate_storage_quotas(count: int, replicas: int) -> dict[str, str]:

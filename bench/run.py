@@ -20,6 +20,7 @@ from generate import (
     generate_clusters,
     generate_fleet,
     generate_plain_files,
+    generate_pools,
     generate_quotas,
     generate_storage_quotas,
 )
@@ -137,6 +138,27 @@ def _measure_quota_views(root: Path, quotas: int, pods: int) -> dict[str, Measur
     }
 
 
+def bench_nodes(root: Path, options: argparse.Namespace) -> Iterator[Row]:
+    profiles, workloads = max(round(10 * options.scale), 1), round(200 * options.scale)
+    small = _measure_node_views(root, profiles, workloads)
+    for sizes in ((10 * profiles, workloads), (profiles, 10 * workloads)):
+        for command, large in _measure_node_views(root, *sizes).items():
+            name = "{}, {:,} node profiles, {:,} Deployments".format(command, *sizes)
+            yield name, large, f"{profiles:,} and {workloads:,}", small[command]
+
+
+def _measure_node_views(root: Path, profiles: int, workloads: int) -> dict[str, Measurement]:
+    """Measure each command that adds up the nodes. The change adds three Deployments."""
+    directory = write_files(root / f"{profiles}-{workloads}", generate_pools(profiles, workloads))
+    commit_files(directory)
+    write_files(directory, generate_pools(profiles, workloads + 3))
+    program = [sys.executable, "-m", "qoslint"]
+    return {
+        command: measure(directory, [*program, *command.split(), "--no-cache"])
+        for command in ("check", "check --since HEAD", "explain nodes", "diff")
+    }
+
+
 def bench_clusters(root: Path, options: argparse.Namespace) -> Iterator[Row]:
     count = round(200 * options.scale)
     layouts = {
@@ -193,6 +215,7 @@ SUITES = {
     "quotas": bench_quotas,
     "storage-quotas": bench_storage_quotas,
     "quota-views": bench_quota_views,
+    "nodes": bench_nodes,
     "clusters": bench_clusters,
     "charts": bench_charts,
     "fleet": bench_fleet,

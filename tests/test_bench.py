@@ -30,7 +30,10 @@ RUNS = {
         r"of 1 mutants survived",
     ),
     "right_sizing": ("{shop}", r"\d resized\n"),
-    "run": ("--scale=0.01 --only quotas storage-quotas charts fleet corpus", r"Fleet, `--since`"),
+    "run": (
+        "--scale=0.01 --only quotas storage-quotas nodes charts fleet corpus",
+        r"Fleet, `--since`",
+    ),
     "selection": ("{shop} --paths=1", r"pods, same"),
     "slips": ("{overlays} --cluster={commands} --count=1 --qoslint={qoslint}", r"error"),
     "snapshot": ("{control_plane} --workloads=2 --runs=1", r"with the snapshot"),

@@ -15,6 +15,7 @@ from qoslint.analysis.budgets.nodes import (
     compute_node_loads,
 )
 from qoslint.analysis.scheduling import find_largest_request
+from qoslint.cluster.admission.bound_volumes import list_binding_objects
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster
@@ -47,7 +48,8 @@ def iter_node_problems(whole: EvaluatedCluster) -> Iterator[Problem]:
     stalled = (pair for pair in loads.stalled_updates if pair[1].share.object in checked)
     for load, pairs in group_by(stalled, itemgetter(0)).items():
         advice = _suggest_other_update([blocked for _, blocked in pairs])
-        yield from (_report_stalled_update(load, blocked, advice) for _, blocked in pairs)
+        for _, blocked in pairs:
+            yield _report_stalled_update(load, blocked, advice, whole.cluster)
     for load, blocked in loads.capped_autoscalers:
         if blocked.share.object in checked:
             yield _report_capped_autoscaler(load, blocked, whole.cluster)
@@ -72,7 +74,7 @@ def _report_excess(
         _relate_profiles(load),
         object_label=largest.label,
         help=" ".join(advice),
-        contributors=_list_contributors([*users, *load.shares]),
+        contributors=_list_contributors([*users, *load.shares], cluster),
         full_nodes=FullNodes(load.profiles),
     )
 
@@ -163,7 +165,9 @@ def _suggest_other_update(stalled: Sequence[BlockedPods]) -> str:
     return " ".join((f"{join_with_or(remedies)}.", *sentences, *dict.fromkeys(capacities)))
 
 
-def _report_stalled_update(load: NodeLoad, blocked: BlockedPods, advice: str) -> Problem:
+def _report_stalled_update(
+    load: NodeLoad, blocked: BlockedPods, advice: str, cluster: Cluster
+) -> Problem:
     share = blocked.share
     surge = "its surge pod" if share.surge.pods == 1 else f"its {share.surge.pods} surge pods"
     return BuiltinProblem(
@@ -174,7 +178,7 @@ def _report_stalled_update(load: NodeLoad, blocked: BlockedPods, advice: str) ->
         object_label=share.label,
         group_key=f"updates on {load.budget.label}",
         help=advice,
-        contributors=_list_all_contributors(load),
+        contributors=_list_all_contributors(load, cluster),
         full_nodes=FullNodes(load.profiles, is_rollout=True),
     )
 
@@ -193,7 +197,7 @@ def _report_capped_autoscaler(load: NodeLoad, blocked: BlockedPods, cluster: Clu
         _relate_profiles(load),
         object_label=label if is_checked else share.label,
         help=f"{remedy}. {_suggest_more(load, blocked.key)}",
-        contributors=_list_all_contributors(load),
+        contributors=_list_all_contributors(load, cluster),
     )
 
 
@@ -237,15 +241,16 @@ def _locate_field(obj: KubeObject, *names: str) -> FieldRef:
 
 
 @cache_for_run(maxsize=1)
-def _list_all_contributors(load: NodeLoad) -> tuple[ObjectId, ...]:
+def _list_all_contributors(load: NodeLoad, cluster: Cluster) -> tuple[ObjectId, ...]:
     """On full nodes, every workload can have a problem, and all have the same contributors."""
-    return _list_contributors(load.shares)
+    return _list_contributors(load.shares, cluster)
 
 
-def _list_contributors(shares: Sequence[NodeShare]) -> tuple[ObjectId, ...]:
-    """Return the objects that state the size and the number of some pods."""
+def _list_contributors(shares: Sequence[NodeShare], cluster: Cluster) -> tuple[ObjectId, ...]:
+    """Return the objects that state the size, the number and the nodes of some pods."""
     objects: list[KubeObject] = []
     for share in shares:
         objects += share.object, share.evaluated.workload.controller
         objects += (scaler.object for scaler in share.scalers)
+        objects += list_binding_objects(share.evaluated.workload, cluster)
     return tuple(obj.id for obj in dict.fromkeys(objects))

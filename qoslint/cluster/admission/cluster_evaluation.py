@@ -20,7 +20,7 @@ from qoslint.core.errors import UsageError, find_closest_match
 from qoslint.core.grouping import group_by
 from qoslint.core.run_cache import cache_for_run
 from qoslint.core.text import join_truncated
-from qoslint.discovery.inference.variants import ENVIRONMENT_WORD
+from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, is_production
 from qoslint.k8s.api.features import Features, resolve_features
 
 
@@ -108,6 +108,18 @@ def include_context(
         workloads=tuple(sorted((*evaluated.workloads, *context.workloads), key=_workload_sort_key)),
         evaluations=(*evaluated.evaluations, *context.evaluations),
     )
+
+
+def rank_group(evaluated: EvaluatedCluster) -> tuple[bool, ...]:
+    """Return the key by which a command chooses one group of pods. The lowest is preferred.
+
+    That is production, then another environment, and then the pods that have none. What GitOps
+    does not deploy comes last.
+    """
+    cluster, graph = evaluated.cluster, evaluated.cluster.inventory.graph
+    is_hub = cluster.variant is None and cluster.name == graph.hub and bool(graph.environments)
+    has_no_environment = is_hub or cluster.variant == ""
+    return not cluster.is_environment, has_no_environment, not is_production(cluster.name)
 
 
 def _admit_with_owned_pods(cluster: Cluster) -> Iterator[EvaluatedWorkload]:

@@ -159,6 +159,8 @@ class NodeProfile:
     """Whether its cluster declares further profiles, even if `--node` selects only this one."""
     lacks_other_profiles: bool = field(default=False, compare=False)
     """Whether `--node` leaves out some of those."""
+    neighbor_labels: frozenset[str] = field(default=frozenset(), compare=False)
+    """The keys of the labels that any profile of its cluster states."""
     is_for_any_cluster: bool = field(default=True, compare=False)
     """False if an entry of `clusters` lists it."""
     stated_capacity: frozenset[str] = field(default=frozenset(), compare=False)

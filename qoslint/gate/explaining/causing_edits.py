@@ -65,6 +65,8 @@ _SELECTING_FIELDS = {
 """The field of a pod through which a context object acts, if it has one."""
 _RESOURCES = frozenset({CPU, MEMORY})
 _SCALING_FIELDS = frozenset({"replicas", "minReplicas", "maxReplicas", "parallelism"})
+_BINDING_FIELDS = frozenset({"nodeAffinity", "claimRef", "volumeName"})
+"""The fields of a PersistentVolume or a claim that tie a pod to some nodes."""
 
 
 class _Clues(NamedTuple):
@@ -538,7 +540,8 @@ def _is_relevant(field: FieldChange, violation: Violation) -> bool:
     is_amount = "resources" in path or (bool(path) and path[-1] in _SCALING_FIELDS)
     is_at_field = bool(other) and shared == len(path)
     is_inside = shared == len(other) and violation.ref.part is not FieldPart.KEY
-    return has_same_key or is_amount or is_at_field or (bool(other) and is_inside)
+    is_binding = not _BINDING_FIELDS.isdisjoint(path[1:2])
+    return has_same_key or is_amount or is_binding or is_at_field or (bool(other) and is_inside)
 
 
 def _refers_to(edit: LineEdit, paths: frozenset[str]) -> bool:

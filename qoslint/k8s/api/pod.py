@@ -207,6 +207,15 @@ class Volume(NamedTuple):
     size_limit: Quantity | None = None
 
 
+class VolumeAffinity(NamedTuple):
+    """The nodes from which the volumes of one claim, or of one claim template, can be used."""
+
+    volumes: tuple[str, ...]
+    """The names of the PersistentVolumes. Each pod of a StatefulSet has another one."""
+    terms: tuple[NodeSelectorTerm, ...]
+    """Terms of which one must match."""
+
+
 class Pod(NamedTuple):
     """The parts of a PodSpec, and of a pod's annotations, that change results."""
 
@@ -227,6 +236,8 @@ class Pod(NamedTuple):
     tolerations: tuple[Toleration, ...] = ()
     required_node_affinity: tuple[NodeSelectorTerm, ...] | None = None
     """Terms of which one must match; None if no required node affinity is given."""
+    volume_affinities: tuple[VolumeAffinity, ...] = ()
+    """What the PersistentVolumes of its claims require. This is not a field of the PodSpec."""
     cross_namespace_affinity: bool = False
     """Whether a pod (anti-)affinity term names other namespaces, which quota scopes select."""
     volumes: tuple[Volume, ...] = ()

@@ -195,8 +195,15 @@ def _decode_required_node_affinity(
         return None
     path: FieldPath = ("affinity", "nodeAffinity")
     node_affinity = decode_mapping(affinity.get("nodeAffinity"), path)
-    path = (*path, _REQUIRED_AFFINITY)
-    required = decode_optional_mapping(node_affinity.get(_REQUIRED_AFFINITY), path)
+    required = node_affinity.get(_REQUIRED_AFFINITY)
+    return decode_node_selector_terms(required, (*path, _REQUIRED_AFFINITY))
+
+
+def decode_node_selector_terms(
+    value: object, path: FieldPath
+) -> tuple[NodeSelectorTerm, ...] | None:
+    """Decode the NodeSelector at `path`, or raise DecodeError; null gives None."""
+    required = decode_optional_mapping(value, path)
     if required is None:
         return None
     return decode_list(required, "nodeSelectorTerms", _decode_node_selector_term, path)

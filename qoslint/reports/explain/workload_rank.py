@@ -22,6 +22,7 @@ from qoslint.reports.rank.document import (
     PopulationJson,
     RankingRowJson,
     SignalPressureJson,
+    name_orderer,
     serialize_population,
     serialize_pressure_range,
     serialize_row,
@@ -36,7 +37,7 @@ class NeighborJson(TypedDict):
     """An adjacent pod, and the sort key that separates it from the workload."""
 
     decidedBy: Annotated[str, Choices(*DecidingKey)] | None
-    """The first sort key that differs between the two pods."""
+    """The first sort key that differs between the two pods. None in the kernel's order."""
     row: RankingRowJson
 
 
@@ -94,6 +95,7 @@ def _serialize_signal(workload_rank: WorkloadRank) -> SignalRankJson:
     return {
         "signal": str(node_ranking.ranking.signal),
         "thresholds": serialize_thresholds(node_ranking),
+        "orderedBy": name_orderer(node_ranking),
         "total": usage_to_quantity(node_ranking.ranking.signal, total).canonical(),
         "feasible": node_ranking.pressure.pressure_range.contains(total),
         "limits": serialize_pressure_range(node_ranking.pressure, node_ranking.ranking.signal),
@@ -114,12 +116,10 @@ def _serialize_signal(workload_rank: WorkloadRank) -> SignalRankJson:
 def _serialize_neighbor(row: RankingRow | None, workload_rank: WorkloadRank) -> NeighborJson | None:
     if row is None:
         return None
-    return {
-        "decidedBy": find_deciding_key(
-            workload_rank.node_ranking.ranking.candidates, workload_rank.first, row
-        ),
-        "row": serialize_row(row, workload_rank.node_ranking),
-    }
+    node_ranking, decided_by = workload_rank.node_ranking, None
+    if node_ranking.kernel_ranks is None:
+        decided_by = find_deciding_key(node_ranking.ranking.candidates, workload_rank.first, row)
+    return {"decidedBy": decided_by, "row": serialize_row(row, node_ranking)}
 
 
 def _predict_eviction_message(workload_rank: WorkloadRank) -> str | None:

@@ -28,6 +28,7 @@ from qoslint.reports.rank.prose import (
     format_rank_range,
     format_signal_amount,
     is_count_signal,
+    is_kernel_order,
     shorten_pod_names,
 )
 
@@ -54,7 +55,8 @@ def is_greater(first: str, second: str) -> bool:
 
 def describe_details(ranking: RankingJson) -> Iterator[Cell | Table]:
     """Tabulate each pod's usage and range of ranks, then describe the node and its risks."""
-    yield from ("", _tabulate_ranges(ranking))
+    if not is_kernel_order(ranking):  # The ranges are those of the kubelet's order.
+        yield from ("", _tabulate_ranges(ranking))
     for title, lines in (
         ("Node", [*_describe_node(ranking), *_describe_signal(ranking)]),
         ("Evictions when usage grows", [*_describe_growth(ranking)]),

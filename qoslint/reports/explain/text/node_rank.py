@@ -11,6 +11,7 @@ from qoslint.reports.common.console import Block, Table, styled
 from qoslint.reports.explain.workload_rank import SignalRankJson, WorkloadRankJson
 from qoslint.reports.rank.document import RankingRowJson
 from qoslint.reports.rank.prose import (
+    KERNEL_METHOD,
     UNKNOWN_VALUE,
     describe_population,
     describe_scenario,
@@ -18,9 +19,12 @@ from qoslint.reports.rank.prose import (
     format_rank_range,
     format_scenario,
     format_signal_amount,
+    has_position,
+    is_kernel_order,
 )
 
 NO_RANK = "None, because only pods that can be evicted have a rank."
+_NO_PROCESS = "None, because only the OOM killer acts on this node, and the pod is not running."
 _RANK_TITLES = ("rank", "possible ranks", "feasible ranks")
 
 
@@ -30,11 +34,12 @@ def describe_rank(rank: WorkloadRankJson) -> str:
         return f"This workload has no pod on node profile {rank['node']}: {rank['absenceReason']}."
     ranking = rank["signals"][0]
     row, signal, ties = ranking["row"], ranking["signal"], ranking["tiesWith"]["count"]
-    if not row["evictable"]:
-        return NO_RANK
+    if not has_position(row, ranking):
+        return _NO_PROCESS if is_kernel_order(ranking) else NO_RANK
     pressure = "" if signal == Signal.MEMORY else f" for {signal}"
+    order = " in the order of the kernel's OOM killer" if is_kernel_order(ranking) else ""
     sentences = [
-        f"{row['position']} of {ranking['count']} on node profile {rank['node']}{pressure}, "
+        f"{row['position']} of {ranking['count']}{order} on node profile {rank['node']}{pressure}, "
         f"{_describe_basis(rank['scenario'], ranking)}."
     ]
     others = format_count(ties, "other pod")
@@ -67,11 +72,14 @@ def _describe_basis(scenario: str, ranking: SignalRankJson) -> str:
 
 def describe_rank_details(rank: WorkloadRankJson) -> Iterator[Block]:
     """Derive the rank: the threshold, the other pods, and the ranks for other usage and signals."""
-    if rank["absenceReason"] or not rank["signals"][0]["row"]["evictable"]:
+    if rank["absenceReason"] or not has_position(rank["signals"][0]["row"], rank["signals"][0]):
         return
     ranking = rank["signals"][0]
-    yield styled(f"Eviction rank on {rank['node']}", "strong")
-    if ranking["thresholds"]:
+    title = "Rank for the OOM killer" if is_kernel_order(ranking) else "Eviction rank"
+    yield styled(f"{title} on {rank['node']}", "strong")
+    if is_kernel_order(ranking):
+        yield f"  {KERNEL_METHOD}"
+    elif ranking["thresholds"]:
         yield f"  {describe_thresholds(ranking)}"
     yield f"  {describe_population(rank['population'], ranking['count'])}"
     yield f"  {describe_scenario(rank['scenario'], ranking)}"
@@ -86,7 +94,10 @@ def list_rank_values(rank: WorkloadRankJson | None, verbose: bool) -> Iterator[t
         return
     rankings = rank["signals"] if verbose else rank["signals"][:1]
     for ranking in rankings:
-        if not ranking["row"]["evictable"]:
+        if not has_position(ranking["row"], ranking):
+            continue
+        if is_kernel_order(ranking):
+            yield "rank for the OOM killer", _format_position(ranking["row"])
             continue
         for title, value in zip(_RANK_TITLES, _format_ranks(ranking), strict=True):
             yield f"{title} for {ranking['signal']}", value
@@ -117,7 +128,9 @@ def _compare_with_neighbors(ranking: SignalRankJson) -> Iterator[str]:
             continue
         other = neighbor["row"]
         reason = f"uses {format_value(other['usage'])}"
-        if neighbor["decidedBy"] == "noStats":
+        if is_kernel_order(ranking):
+            reason += f" and has the oom_score_adj {other['oomScoreAdj']}"
+        elif neighbor["decidedBy"] == "noStats":
             reason = "is running" if other["hasStats"] else "has no running container"
         elif neighbor["decidedBy"] == "priority":
             reason = f"has priority {other['priority']}"
@@ -134,13 +147,15 @@ def _compare_with_neighbors(ranking: SignalRankJson) -> Iterator[str]:
 def _describe_details(rank: WorkloadRankJson) -> Iterator[Block]:
     ranking = rank["signals"][0]
     row = ranking["row"]
-    yield Table(
-        ("SIGNAL", *map(str.upper, _RANK_TITLES)),
-        [(entry["signal"], *_format_ranks(entry)) for entry in rank["signals"]],
-    )
-    yield "Possible ranks allow any usage. Feasible ones fit the node and start an eviction."
+    if evicting := [entry for entry in rank["signals"] if not is_kernel_order(entry)]:
+        yield Table(
+            ("SIGNAL", *map(str.upper, _RANK_TITLES)),
+            [(entry["signal"], *_format_ranks(entry)) for entry in evicting],
+        )
+        yield "Possible ranks allow any usage. Feasible ones fit the node and start an eviction."
     first, last = row["victimEarliest"], row["victimLatest"]
-    if first and last and (first, last) != (row["earliest"], row["latest"]):
+    has_critical = (first, last) != (row["earliest"], row["latest"])
+    if first and last and has_critical and not is_kernel_order(ranking):
         ranks = format_rank_range(first["bound"], last["bound"])
         yield f"Without the critical pods, its possible ranks are {ranks}."
     if ranking["replicaPositions"]:

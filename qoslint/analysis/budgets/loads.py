@@ -90,6 +90,8 @@ class Omission(StrEnum):
     WAITING = auto()
     """It is meant to wait, or the default scheduler does not place it."""
     UNDEPLOYED = auto()
+    REPEATED = auto()
+    """Nothing states its namespace, so it may be a copy of a workload of the same name."""
     ELSEWHERE = auto()
     """It can also use other nodes."""
 

@@ -7,7 +7,7 @@ today's nodes: whether the memory limits can exceed them, and whether one of the
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
@@ -140,6 +140,14 @@ def balance_resources(load: NodeLoad) -> dict[str, KeyBalance]:
         if not isinstance(key, ExclusiveKey):
             balances[key] = KeyBalance(key, limit, load.demand.get_need(key), is_computed=True)
     return balances
+
+
+def is_part_of_environments(
+    evaluated: EvaluatedCluster, others: Iterable[EvaluatedCluster]
+) -> bool:
+    """Return whether a group has only what each environment counts too, and so looks too empty."""
+    has_environment = any(item.cluster.variant and item.kubelets for item in others)
+    return has_environment and evaluated.cluster.variant == ""
 
 
 def list_node_balances(evaluated: EvaluatedCluster) -> list[NodeBalance]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
-from operator import itemgetter
+from operator import attrgetter, itemgetter
 
 from qoslint.analysis.budgets.amounts import format_total
 from qoslint.analysis.budgets.exclusive import ExclusiveKey
@@ -57,24 +57,39 @@ def _report_excess(
     load: NodeLoad, checked: Container[KubeObject], cluster: Cluster
 ) -> Iterator[Problem]:
     key, users = _list_largest_users(load)
-    largest = next((share for share in users if share.object in checked), None)
-    if largest is None:
+    # A DaemonSet has no number of pods to lower.
+    own = sorted((i for i in users if i.object in checked), key=attrgetter("is_daemon"))
+    if not own:
         return
-    advice = [_suggest_less(key, users), _suggest_more(load, key)]
-    if largest.count > 1 and not largest.is_daemon:
-        fitting = largest.count + load.count_spare_pods(largest, largest.usage).spare
-        if 0 < fitting < largest.count:
-            pods = f"{fitting} of the {largest.count} pods of {largest.label}"
-            advice.insert(0, f"The nodes have room for at most {pods} beside the others.")
+    largest = own[0]
     yield BuiltinProblem(
         _locate_share(largest, key, cluster),
         f"The pods on {load.budget.label} cannot all run: {describe_excess(load)}.",
         _relate_profiles(load),
         object_label=largest.label,
-        help=" ".join(advice),
+        help=suggest_room(load, largest, cluster),
         contributors=_list_contributors([*users, *load.shares]),
         full_nodes=FullNodes(load.profiles),
     )
+
+
+def suggest_room(load: NodeLoad, share: NodeShare, cluster: Cluster) -> str:
+    """Return the advice for an excess, beginning with how many pods of one workload may fit."""
+    key, users = _list_largest_users(load)
+    if isinstance(key, ExclusiveKey) and any(user.is_daemon for user in users):
+        names = join_truncated(user.label for user in users)
+        return (
+            f"Give {names} different ports or nodes. A DaemonSet takes its port on new nodes too."
+        )
+    advice = [_suggest_less(key, users), _suggest_more(load, key)]
+    if share.count > 1 and not share.is_daemon:
+        fitting = share.count + load.count_spare_pods(share, share.usage).spare
+        if 0 < fitting < share.count:
+            pods = f"{fitting} of the {share.count} pods of {share.label}"
+            advice.insert(0, f"The nodes have room for at most {pods} beside the others.")
+    if cluster.variant is not None and len({user.object.target for user in users}) > 1:
+        advice.append("If the pods run in different clusters, list those under `clusters`.")
+    return " ".join(advice)
 
 
 def _list_largest_users(load: NodeLoad) -> tuple[str, list[NodeShare]]:

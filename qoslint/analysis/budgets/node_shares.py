@@ -11,10 +11,17 @@ from dataclasses import dataclass, fields, replace
 from enum import StrEnum, auto
 from itertools import chain
 from operator import attrgetter
+from typing import TypeAlias
 
 from qoslint.analysis.budgets.exclusive import iter_exclusive_keys
 from qoslint.analysis.budgets.loads import Demand, Omission, PodShare
-from qoslint.analysis.budgets.pods import PodUsers, build_pod_shares, count_pod_demand
+from qoslint.analysis.budgets.pods import (
+    PodUsers,
+    build_pod_shares,
+    count_pod_demand,
+    name_workload,
+)
+from qoslint.analysis.budgets.reach import has_known_namespace
 from qoslint.analysis.scheduling import find_unschedulable
 from qoslint.analysis.smallest_pods import shrink_cluster
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
@@ -26,6 +33,7 @@ from qoslint.cluster.manifests.images import is_pause_image
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.nodes.placement import DAEMON_SET, explain_node_mismatch, is_match_assumed
+from qoslint.core.grouping import group_by
 from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import get_at_path
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, split_variant
@@ -64,6 +72,10 @@ class NodeShare(PodShare):
         return self.evaluated.effective.pod
 
 
+_Found: TypeAlias = dict[EvaluatedWorkload, NodeShare | Omission | None]
+"""The result of `PodUsers.find_share` for each workload."""
+
+
 class Obstacle(StrEnum):
     """Why the pods of a cluster are not added up on its nodes."""
 
@@ -81,15 +93,19 @@ def find_obstacle(evaluated: EvaluatedCluster) -> Obstacle | None:
         return Obstacle.NO_ENVIRONMENT
     if any(node.pods or node.lacks_other_profiles for node in cluster.nodes):
         return Obstacle.SOME_NODES
-    graph = cluster.inventory.graph
-    if cluster.is_guessed and cluster.evidence in graph.evidence.values():
-        # The context has the workloads of the hub, which are guessed to run in every environment.
-        names = {item.namespace for item in include_context(evaluated).workloads}
-        names.update(graph.environments & {cluster.name})
-        words = chain.from_iterable(map(ENVIRONMENT_WORD.findall, names))
-        if len(set(map(split_variant, words))) > 1:
-            return Obstacle.MERGED_ENVIRONMENTS
+    is_detected = cluster.evidence in cluster.inventory.graph.evidence.values()
+    if cluster.is_guessed and is_detected and has_several_environments(evaluated):
+        return Obstacle.MERGED_ENVIRONMENTS
     return None
+
+
+def has_several_environments(evaluated: EvaluatedCluster) -> bool:
+    """Return whether the namespaces of a group are named after several, such as dev and prod."""
+    # The context has the workloads of the hub, which are guessed to run in every environment.
+    names = {item.namespace for item in include_context(evaluated).workloads}
+    names.update(evaluated.cluster.inventory.graph.environments & {evaluated.cluster.name})
+    words = chain.from_iterable(map(ENVIRONMENT_WORD.findall, names))
+    return len(set(map(split_variant, words))) > 1
 
 
 @cache_for_run(maxsize=8)
@@ -99,7 +115,7 @@ def count_node_demand(whole: EvaluatedCluster) -> Demand:
     evaluated = shrink_cluster(written)
     unschedulable = {item.member.evaluated.workload for item in find_unschedulable(whole)}
     shares = build_pod_shares(evaluated, _measure_requests)
-    found: dict[EvaluatedWorkload, NodeShare | Omission | None] = {}
+    found: _Found = {}
     for item in evaluated.workloads:
         if has_finishing_pods(item):
             found[item] = None
@@ -111,6 +127,7 @@ def count_node_demand(whole: EvaluatedCluster) -> Demand:
             found[item] = Omission.UNSCHEDULABLE
         else:
             found[item] = _place_share(shares[item], evaluated.kubelets)
+    _omit_possible_copies(found, evaluated.cluster)
     _align_definitions(found)
     placed = (share for share in found.values() if isinstance(share, NodeShare))
     keys = {key for share in placed for key in share.usage}
@@ -190,7 +207,18 @@ def _iter_lacking(requests: ResourceList, kubelet: Kubelet) -> Iterator[str]:
             yield key
 
 
-def _align_definitions(found: dict[EvaluatedWorkload, NodeShare | Omission | None]) -> None:
+def _omit_possible_copies(found: _Found, cluster: Cluster) -> None:
+    """Leave out a workload that a script may apply to the namespace of another with its name."""
+    placed = (item for item, share in found.items() if isinstance(share, NodeShare))
+    for namesakes in group_by(placed, name_workload).values():
+        unknown = [i for i in namesakes if not has_known_namespace(i.workload.object, cluster)]
+        stated = {item.namespace for item in namesakes if item not in unknown}
+        for item in unknown:
+            if stated and item.namespace not in stated:
+                found[item] = Omission.REPEATED
+
+
+def _align_definitions(found: _Found) -> None:
     """Give the definitions of one workload the profiles that hold whichever of them is applied."""
     placed: Mapping[EvaluatedWorkload, NodeShare] = {
         item: share for item, share in found.items() if isinstance(share, NodeShare)

@@ -5,7 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from qoslint.analysis.budgets.node_balances import NodeBalance, list_node_balances
+from qoslint.analysis.budgets.node_balances import (
+    NodeBalance,
+    is_part_of_environments,
+    list_node_balances,
+)
 from qoslint.analysis.budgets.nodes import build_node_load
 from qoslint.diff.budgets import BalancePair
 from qoslint.diff.matching import pair_clusters
@@ -23,6 +27,8 @@ def pair_node_balances(
     selected = {item.cluster.name for item in (*base.clusters, *head.clusters)}
     for before, after in pair_clusters(base.all_clusters, head.all_clusters):
         if after is None or after.cluster.name not in selected:
+            continue
+        if is_part_of_environments(after, head.clusters):
             continue
         former = _index(list_node_balances(before) if before else [])
         latter = _index(list_node_balances(after))

@@ -18,11 +18,13 @@ from functools import cached_property
 
 from qoslint.analysis.budgets.exclusive import ExclusiveKey
 from qoslint.analysis.budgets.loads import Demand, Omission, Share
-from qoslint.analysis.budgets.node_shares import COMMON_RESOURCES
+from qoslint.analysis.budgets.node_problems import suggest_room
+from qoslint.analysis.budgets.node_shares import COMMON_RESOURCES, has_several_environments
 from qoslint.analysis.budgets.nodes import ClusterLoads, NodeLoad, compute_node_loads
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.results.doubts import Doubt, DoubtKind
-from qoslint.core.results.findings import FullNodes, ObjectId
+from qoslint.core.results.findings import FullNodes
 from qoslint.core.results.verdicts import Evidence, Fault
 from qoslint.core.text import join_truncated
 from qoslint.diff.matching import pair_clusters
@@ -50,17 +52,15 @@ class NodeEvidence:
         if nodes is None or nodes.is_rollout or violation.rule.configured_severity:
             return violation
         before, after = self._pairs[violation.affected.cluster]
-        if before is None or not _has_fit(before, nodes.profiles):
+        if before is None or not _has_fit(before, after, nodes.profiles):
             return violation
         old, load = compute_node_loads(before), compute_node_loads(after).loads[nodes.profiles]
         proven = load.restrict(self._iter_proven_shares(before, after))
         if not proven.is_exceeded:
             return violation
-        # The search for the causing edit tries only the first contributors.
-        contributors = dict.fromkeys((*_iter_grown(proven, old), *violation.contributors))
-        blamed = replace(violation, contributors=tuple(contributors))
+        blamed = _blame_growth(violation, load, old, after.cluster)
         excuse = self._doubts.find_excuse(proven.shares, lambda i: proven.restrict(i).is_exceeded)
-        doubts = tuple(self._iter_node_doubts(proven))
+        doubts = tuple(self._iter_node_doubts(proven, after))
         return blamed.with_evidence(excuse or Evidence(Fault.QUOTA, doubts=doubts))
 
     def is_worse(self, violation: Violation) -> bool:
@@ -101,15 +101,18 @@ class NodeEvidence:
         current = self._compared.head.selector.router.find_names(document.source.route)
         return bool(former - current - {before.cluster.name})
 
-    def _iter_node_doubts(self, load: NodeLoad) -> Iterator[Doubt]:
+    def _iter_node_doubts(self, load: NodeLoad, cluster: EvaluatedCluster) -> Iterator[Doubt]:
         """Yield each reason why the real nodes may hold more than their profiles say."""
         nodes = [pool.node for pool in load.pools.values()]
         if growing := [node.name for node in nodes if not node.max_count]:
             reason = f"no maxCount is stated for {join_truncated(growing)}"
             yield Doubt(DoubtKind.LARGER_NODES, reason, "")
-        if any(node.is_for_any_cluster for node in nodes) and self._has_shared_profiles:
+        # Without GitOps, only the namespaces may show that a group has several environments.
+        is_mixed = cluster.cluster.variant is not None and has_several_environments(cluster)
+        is_top_level = any(node.is_for_any_cluster for node in nodes)
+        if is_top_level and (is_mixed or self._has_shared_profiles):
             reason = "several environments use the same node profiles"
-            remedy = "give each its own `nodes` under `clusters`"
+            remedy = "list each cluster with its own `nodes` under `clusters`"
             yield Doubt(DoubtKind.LARGER_NODES, reason, remedy)
 
         def is_stated(key: str) -> bool:
@@ -156,12 +159,15 @@ def _identify_deployment(document: Document) -> Hashable:
     return name, route.ends, get_resource_id(document.data)[1:]
 
 
-def _has_fit(before: EvaluatedCluster, profiles: frozenset[str]) -> bool:
-    """Return whether those of the profiles that the base has had a bound, and no excess."""
+def _has_fit(before: EvaluatedCluster, after: EvaluatedCluster, profiles: frozenset[str]) -> bool:
+    """Return whether the base has a bound and no excess on the nodes of some profiles."""
     old = compute_node_loads(before)
-    known = [node.name for node in before.cluster.nodes if node.name in profiles]
+    former, latter = ({node.name for node in item.cluster.nodes} for item in (before, after))
+    known = former & profiles
+    if not profiles <= former:
+        known |= former - latter  # A new profile may be one of these, renamed.
     has_bound = bool(known) and all(frozenset([name]) in old.loads for name in known)
-    return has_bound and all(map(profiles.isdisjoint, old.excesses))
+    return has_bound and all(map(known.isdisjoint, old.excesses))
 
 
 def _has_blocked_update(loads: ClusterLoads, nodes: FullNodes) -> bool:
@@ -183,11 +189,22 @@ def _drop_keys(share: Share, keys: Iterable[str]) -> Share:
     return replace(share, usage=ResourceList((key, share.usage[key]) for key in kept))
 
 
-def _iter_grown(load: NodeLoad, old: ClusterLoads) -> Iterator[ObjectId]:
-    """Yield the workloads that need more of these nodes than at the base, and their autoscalers."""
+def _blame_growth(
+    violation: Violation, load: NodeLoad, old: ClusterLoads, cluster: Cluster
+) -> Violation:
+    """Put first the workloads that need more of these nodes than at the base, if any do."""
     former = {share.identity: share for share in load.restrict(old.demand.shares).shares}
+    grown = []
     for share in load.shares:
         before = former.get(share.identity)
         if not before or any(share.compute_usage(i) > before.compute_usage(i) for i in share.usage):
-            yield share.object.id
-            yield from (scaler.object.id for scaler in share.scalers)
+            grown.append(share)
+    if not grown:
+        return violation
+    # The search for the causing edit tries only the first contributors.
+    objects = (obj for i in grown for obj in (i.object, *(scaler.object for scaler in i.scalers)))
+    contributors = dict.fromkeys((*(obj.id for obj in objects), *violation.contributors))
+    advice = suggest_room(load, grown[0], cluster)
+    if (labels := [share.label for share in grown]) != [violation.affected.label]:
+        advice = f"The change adds to the need of {join_truncated(labels)}. {advice}"
+    return replace(violation, contributors=tuple(contributors), help=advice)

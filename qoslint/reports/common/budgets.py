@@ -24,6 +24,7 @@ OMISSION_LABELS: dict[str, str] = {
     Omission.UNSCHEDULABLE: "pods that fit on no declared node",
     Omission.WAITING: "pods that are meant to wait, or that the default scheduler does not place",
     Omission.UNDEPLOYED: "samples, and workloads that Argo CD or Flux does not deploy",
+    Omission.REPEATED: "workloads without a namespace that may be copies of their namesakes",
     Omission.ELSEWHERE: "pods that can also use other nodes",
     ClaimOmission.REJECTED_SIZE: "claim sizes that the API server rejects",
 }

@@ -42,7 +42,7 @@ def describe_change(old: KeyBalance | None, new: KeyBalance | None) -> str:
         return f"{change} {new.limit_text}, and its usage is unknown"
     text = describe_need(new)
     if old is None:
-        text = f"the limit is new, {text}"
+        text = f"now {text}" if new.is_computed else f"the limit is new, {text}"
     elif describe_need(old) != text:
         text = f"{describe_need(old)} → {text}"
     if not new.need:

@@ -1,12 +1,14 @@
 """The result of `qoslint explain nodes` (`schemas/room.schema.json`)."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from operator import attrgetter
 from typing import Literal, NamedTuple, TypedDict
 
 from qoslint.analysis.budgets.amounts import format_exact, format_total
 from qoslint.analysis.budgets.node_balances import (
     NodeBalance,
     balance_resources,
+    is_part_of_environments,
     list_node_balances,
 )
 from qoslint.analysis.budgets.node_problems import describe_excess
@@ -134,10 +136,12 @@ def parse_profile_name(name: str) -> str | None:
 def match_nodes(
     profile: str, clusters: Sequence[EvaluatedCluster]
 ) -> tuple[list[NodeBalance], list[SkippedProfiles]]:
-    """Return the sets that have a profile, or all sets for ""."""
+    """Return the sets that have a profile, or all sets for "". The exceeded ones come first."""
     balances, skipped = [], []
     # Top-level profiles also serve a hub or a group of files that has no pods.
     for evaluated in [item for item in clusters if item.workloads] or clusters:
+        if is_part_of_environments(evaluated, clusters):
+            continue
         nodes = [node for node in evaluated.cluster.nodes if profile in ("", node.name)]
         obstacle = find_obstacle(evaluated)
         if names := [node.name for node in nodes if obstacle or not node.bound]:
@@ -146,7 +150,7 @@ def match_nodes(
         for balance in list_node_balances(evaluated):
             if (not profile or profile in balance.load.profiles) and not balance.is_idle:
                 balances.append(balance)
-    return balances, skipped
+    return sorted(balances, key=attrgetter("is_exceeded"), reverse=True), skipped
 
 
 def build_room_document(found: FoundNodes) -> RoomDocument:

@@ -47,6 +47,43 @@ def test_hook_blocks_a_staged_change(history):
     assert history.status("check", "--staged") == 1
 
 
+def test_renaming_the_profile_excuses_no_growth(history):
+    history.commit(configure() | WEB).commit(configure(build_pool("renamed")) | MORE)
+    assert judge_change(history) == BLOCKED
+
+
+def test_advice_is_about_the_workload_that_grew(history):
+    database = write(build_app("db", 2, "6Gi"), file="db.yaml")
+    history.commit(configure() | database | write(build_app("web"))).commit(
+        write(build_app("web", 5))
+    )
+    [finding] = find_shortages(history, "--since=HEAD~1")
+    assert finding["edit"]["file"] == "apps.yaml"
+    assert finding["help"].startswith(
+        "The change adds to the need of Deployment shop/web. The nodes have room for at most 4 of "
+        "the 5 pods of Deployment shop/web"
+    )
+
+
+def test_copy_without_a_namespace_is_not_added(history):
+    history.commit(configure() | WEB)
+    history.commit(write(build_app("web", 16, namespace=None), file="install.yaml"))
+    assert find_shortages(history) == []
+
+
+def test_namespaces_of_several_environments_only_warn_until_their_cluster_is_listed(history):
+    def write_apps(replicas):
+        apps = (build_app("web", replicas, namespace=name) for name in ("staging", "prod"))
+        return write(*apps)
+
+    listed = {
+        CONFIG: json.dumps({"clusters": [{"name": "one", "paths": ["."], "nodes": [build_pool()]}]})
+    }
+    for config, verdict in ((configure(), WARNED), (listed, BLOCKED)):
+        history.commit(config | write_apps(8)).commit(write_apps(9))
+        assert judge_change(history) == verdict
+
+
 def test_confining_pods_to_a_small_pool_fails(history):
     history.commit(configure(build_pool(), build_pool("spot", None, None)) | MORE)
     history.commit(write(build_app("web", 17, pools=["general"])))
@@ -86,7 +123,7 @@ def test_unknown_neighbor_excuses_nothing(history):
     [
         ([build_pool(count=None, maximum=None)], [build_pool()]),
         ([build_pool(count=2, maximum=None)], [build_pool()]),
-        ([build_pool("old", 9, 9)], [build_pool()]),
+        ([build_pool("old")], [build_pool()]),
         ([build_pool(count=1, maximum=1)], [build_pool(count=1, maximum=1), build_pool("b", 1, 1)]),
     ],
 )

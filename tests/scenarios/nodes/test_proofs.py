@@ -120,6 +120,14 @@ def test_nothing_is_claimed_without_a_proof(history, objects):
     assert find_shortages(history) == []
 
 
+def test_more_nodes_are_not_advised_against_the_port_of_a_daemon_set(history):
+    apps = build_app("web", container=PORT), build_daemon("gate", container=PORT)
+    [finding] = find_shortages(history.commit(configure() | write(*apps)))
+    assert finding["objects"] == ["Deployment shop/web"]
+    assert "different ports or nodes" in finding["help"]
+    assert "maxCount" not in finding["help"]
+
+
 def test_pod_of_unknown_priority_counts(history):
     history.commit(configure() | write(build_app("web", 17, priorityClassName="elsewhere")))
     assert len(find_shortages(history)) == 1

@@ -116,6 +116,15 @@ def test_pods_of_several_profiles_appear_once(history):
     )
 
 
+def test_pods_without_an_environment_are_shown_only_with_each(history):
+    files = configure() | write(build_app("logs"), file="platform/logs.yaml")
+    for name, replicas in (("dev", 1), ("prod", 20)):
+        files |= write(build_app("web", replicas, namespace=name), file=f"envs/{name}/web.yaml")
+    sets = explain_nodes(history.commit(files))["nodes"]
+    needs = [(item["cluster"], index_keys(item)["memory"]["needed"]) for item in sets]
+    assert needs == [("prod", "21Gi"), ("dev", "2Gi")]
+
+
 def test_guessed_cluster_says_how_to_get_its_sum(history):
     files = configure()
     for name in ("staging", "prod"):

@@ -1,6 +1,7 @@
-"""A real etcd and kube-apiserver on loopback.
+"""A real control plane on loopback.
 
-QOSLINT_TEST_CONTROL_PLANE names a directory with both programs. `nox -s slow` sets it.
+QOSLINT_TEST_CONTROL_PLANE names a directory with etcd, kube-apiserver, kube-controller-manager and
+kube-scheduler. `nox -s slow` sets it.
 """
 
 import os

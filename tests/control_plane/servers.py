@@ -1,4 +1,4 @@
-"""A real etcd, kube-apiserver and Prometheus on loopback."""
+"""A real Kubernetes control plane and Prometheus on loopback."""
 
 import http.client
 import json
@@ -12,6 +12,8 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 from itertools import accumulate
 from pathlib import Path
 from typing import NamedTuple
+
+from tests.programs import require_variable
 
 CERTIFICATE_ARGUMENTS = """
 req -x509 -newkey rsa:2048 -nodes -keyout tls.key -out tls.crt
@@ -128,6 +130,24 @@ def run_control_plane(directory, home, feature_gates=""):
         client.wait_until(lambda: client.is_ready() or any(item.poll() for item in processes))
         assert client.is_ready(), (home / "log").read_text()[-2000:]
         yield client
+
+
+@contextmanager
+def run_component(server, name, *arguments):
+    """Run kube-controller-manager or kube-scheduler, without a port of its own."""
+    command = [
+        Path(require_variable("QOSLINT_TEST_CONTROL_PLANE"), name),
+        f"--kubeconfig={server.write_kubeconfig(server.token)}",
+        *("--leader-elect=false", "--secure-port=0", "--bind-address=127.0.0.1"),
+        *("--kube-api-qps=1000", "--kube-api-burst=1000"),
+        *arguments,
+    ]
+    log = server.home / f"{name}.log"
+    with log.open("w") as stream, subprocess.Popen(command, stderr=stream) as process:
+        try:
+            yield
+        finally:
+            process.kill()
 
 
 def find_free_ports(*names):

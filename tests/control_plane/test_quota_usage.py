@@ -4,16 +4,14 @@ The real controllers create the pods of the workloads, and the claims of their t
 """
 
 import random
-import subprocess
 import time
-from pathlib import Path
 
 import pytest
 
 from qoslint.k8s.api.quantity import parse_quantity
 from tests.builders import build_container, build_object
 from tests.control_plane.quota_users import GENERATED_KEYS, OBJECT_KEYS, generate_users
-from tests.programs import require_variable
+from tests.control_plane.servers import run_component
 from tests.scenarios.quotas.builders import (
     build_app,
     build_claim,
@@ -40,20 +38,8 @@ KEYS = (
 
 @pytest.fixture
 def controllers(server):
-    """Run the controllers, without a port of their own."""
-    program = Path(require_variable("QOSLINT_TEST_CONTROL_PLANE"), "kube-controller-manager")
-    command = [
-        *(program, f"--kubeconfig={server.write_kubeconfig(server.token)}"),
-        *(f"--controllers={CONTROLLERS}", "--leader-elect=false"),
-        *("--secure-port=0", "--bind-address=127.0.0.1"),
-        *("--kube-api-qps=1000", "--kube-api-burst=1000"),
-    ]
-    log = server.home / "controllers.log"
-    with log.open("w") as stream, subprocess.Popen(command, stderr=stream) as process:
-        try:
-            yield
-        finally:
-            process.kill()
+    with run_component(server, "kube-controller-manager", f"--controllers={CONTROLLERS}"):
+        yield
 
 
 def to_nanos(amounts):

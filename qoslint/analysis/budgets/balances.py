@@ -14,12 +14,14 @@ from itertools import chain
 from operator import attrgetter
 from typing import NamedTuple
 
+from qoslint.analysis.budgets.claims import ClaimOmission, name_claim_omission
 from qoslint.analysis.budgets.loads import Demand, Need, Omission, Share
 from qoslint.analysis.budgets.pods import name_workload
 from qoslint.analysis.budgets.quotas import QuotaLoad, index_quotas, iter_quota_loads
 from qoslint.analysis.budgets.reach import QuotaReach
 from qoslint.analysis.budgets.room import (
     Activity,
+    Balance,
     BlockedActivity,
     KeyBalance,
     iter_blocked_activities,
@@ -35,6 +37,7 @@ from qoslint.core.span import FieldPath
 from qoslint.discovery.targets import TargetStatus
 from qoslint.k8s.admission.object_counts import POD_KIND, GroupKind, find_counted_kind
 from qoslint.k8s.admission.resource_quotas import RESOURCE_QUOTA_KIND
+from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.k8s.api.pod import ResourceList
 
 _MAX_LIMIT = 10**100
@@ -112,18 +115,19 @@ class QuotaUse:
     def omissions(self) -> dict[str, list[str]]:
         """The names of the workloads, objects and sources for each `Omission`."""
         names: dict[str, set[str]] = defaultdict(set)
-        for item in chain.from_iterable(demand.uncertainties for demand in self.demands.values()):
-            names[item.omission].add(item.name)
+        for kind, demand in self.demands.items():
+            for item in demand.uncertainties:
+                why = name_claim_omission(item) if kind == CLAIM_KIND else item.omission
+                names[why].add(item.name)
         names[Omission.POSSIBLE] |= self.neighbors.possible
         names[Omission.UNRENDERED] |= self.neighbors.unrendered
-        return {why: sorted(names[why]) for why in Omission if names[why]}
+        return {why: sorted(names[why]) for why in (*Omission, *ClaimOmission) if names[why]}
 
 
 @dataclass(frozen=True, eq=False)
-class QuotaBalance:
+class QuotaBalance(Balance):
     """A quota in one cluster."""
 
-    cluster: Cluster
     object: KubeObject
     hard: ResourceList
     loads: Sequence[QuotaLoad]
@@ -152,16 +156,16 @@ class QuotaBalance:
         """The limit and the need of each key."""
         return {key: KeyBalance(key, self.hard[key], self.use.find_need(key)) for key in self.hard}
 
-    @cached_property
-    def known_keys(self) -> Sequence[KeyBalance]:
-        """The keys whose usage is known, the fullest first."""
-        known = (item for item in self.keys.values() if item.need)
-        return sorted(known, key=attrgetter("fullness"), reverse=True)
-
     @property
-    def is_exceeded(self) -> bool:
-        """Whether any key is exceeded."""
-        return any(item.is_exceeded for item in self.known_keys)
+    def omissions(self) -> Mapping[str, list[str]]:
+        """The names of the workloads, objects and sources for each `Omission`."""
+        return self.use.omissions
+
+    def has_tried(self, activity: BlockedActivity) -> bool:
+        """Return whether its workload exists. Nothing is tried where the replicas do not fit."""
+        full = {find_counted_kind(key) for key, item in self.keys.items() if item.is_exceeded}
+        is_present = activity.share.name in self.use.active_names
+        return is_present and find_counted_kind(activity.key) not in full
 
     @cached_property
     def blocked(self) -> Sequence[BlockedActivity]:

@@ -27,9 +27,9 @@ from qoslint.config.paths import format_relative_path, is_regular_file, make_abs
 from qoslint.config.plugins import PluginRegistry
 from qoslint.config.snapshot import is_default_name
 from qoslint.core.errors import ConfigError, QoslintError, UsageError
-from qoslint.core.fields import as_mapping
 from qoslint.core.results.findings import Baseline, Notice, Remark
 from qoslint.core.text import join_truncated
+from qoslint.gate.revisions.config_paths import is_profile_file, list_named_paths
 from qoslint.git.filtered_files import restore_filtered_files
 from qoslint.git.process import Git, find_git
 from qoslint.git.revision_copies import RevisionCopies
@@ -48,15 +48,6 @@ from qoslint.reports.diff.document import WORK_TREE, ComparedRevision
 from qoslint.source.files.git_metadata import find_git_root
 from qoslint.source.files.paths import iter_parents
 from qoslint.source.files.worktree import WorkTree
-
-_KEYS_WITHOUT_PATHS = frozenset(
-    {
-        *("exclude", "expect", "featureGates", "fetch", "headroom", "helmVersion", "injectors"),
-        *("ignoreFields", "kinds", "kubernetes", "mutators", "renderer", "revisions", "rules"),
-    }
-)
-"""Config keys that can be loaded without opening another file or directory."""
-_OPTIONS_WITH_PATHS = ("allow_exec", "nodes", "snapshot")
 
 
 class RevisionArguments(NamedTuple):
@@ -221,30 +212,39 @@ def _extract_config_inputs(checkouts: Checkouts) -> None:
     for tree in checkouts.copies.trees:
         tree.extract(dict.fromkeys(paths))
         tree.extract(filter(is_default_name, tree.files))
-    if _may_name_other_paths(checkouts):
-        for tree in checkouts.copies.trees:
+    named = _list_other_paths(checkouts)
+    for tree in checkouts.copies.trees:
+        if named is None:
             tree.extract_all()
+        else:
+            tree.extract(named)
 
 
-def _may_name_other_paths(checkouts: Checkouts) -> bool:
-    """Return whether an option, or the config file of any revision, may refer to more files."""
-    arguments = checkouts.arguments
-    if checkouts.context or any(map(arguments.options.get, _OPTIONS_WITH_PATHS)):
-        return True
+def _list_other_paths(checkouts: Checkouts) -> list[str] | None:
+    """Return what the options and the config file of each revision name; None for any path."""
+    arguments, options = checkouts.arguments, checkouts.arguments.options
+    has_profile_file = any(map(is_profile_file, options.get("nodes") or ()))
+    if checkouts.context or options.get("allow_exec") or has_profile_file:
+        return None
+    named = []
+    if snapshot := options.get("snapshot"):
+        named.append(format_relative_path(snapshot, checkouts.root))
     for root in (checkouts.root, *(tree.root for tree in checkouts.copies.trees)):
         paths = _list_existing(checkouts.paths, root)
         if len(paths) < len(checkouts.paths):
-            return True  # Which config file applies then depends on the role of the revision.
+            return None  # Which config file applies then depends on the role of the revision.
         name = arguments.config_file
         if name:
             name = map_into_checkout(name, checkouts.root, root)
         try:
             file = find_project(paths, name).file
         except QoslintError:
-            return True
-        if file and not _KEYS_WITHOUT_PATHS.issuperset(as_mapping(file.data)):
-            return True
-    return False
+            return None
+        own = list_named_paths(file, checkouts.copies.trees) if file else []
+        if own is None:
+            return None
+        named += own
+    return list(dict.fromkeys(named))
 
 
 def _validate_paths(checkouts: Checkouts) -> None:

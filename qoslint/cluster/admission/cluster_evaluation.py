@@ -150,13 +150,18 @@ def build_cluster_kubelet(cluster: str, cluster_features: Features, node: NodePr
         UsageError: The kubelet would not start.
     """
     same_version = node.version == cluster_features.requested_version
+    features = cluster_features if same_version else resolve_features(node.version)
     try:
-        return build_kubelet(
-            node, cluster_features if same_version else resolve_features(node.version)
-        )
+        return _build_shared_kubelet(node, features, id(node))
     except ProfileError as error:
         message = f"{append_place(f'the profile {node.name}', cluster)} {error.message}"
         raise UsageError(message) from error
+
+
+@cache_for_run(maxsize=256)
+def _build_shared_kubelet(node: NodeProfile, features: Features, _identity: int) -> Kubelet:
+    """Build one kubelet for all variants. Equal profiles can be written in different places."""
+    return build_kubelet(node, features)
 
 
 _MAX_LISTED = 10

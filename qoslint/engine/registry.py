@@ -45,6 +45,11 @@ class Rule:
         """The configured severity, or else that of the rule page."""
         return self.configured_severity or self.page.severity
 
+    @property
+    def is_builtin(self) -> bool:
+        """Whether its check is one of qoslint's own."""
+        return self.page.check.startswith(_BUILTIN_CHECKS)
+
     @cached_property
     def check(self) -> Check:
         """The check with the options bound, imported on first use."""
@@ -55,7 +60,7 @@ class Rule:
     def checks(self) -> tuple[Check, ...]:
         """The check, and the one for volume claims if the rule has it."""
         checks = [self.check]
-        if self.page.check.startswith(_BUILTIN_CHECKS):
+        if self.is_builtin:
             module = importlib.import_module(self.page.check)
             if function := getattr(module, CLAIM_CHECK.name, None):
                 checks.append(Check(CLAIM_CHECK, function))

@@ -6,6 +6,7 @@ import logging
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
+from operator import is_
 
 from qoslint.cluster.admission.cluster_evaluation import evaluate_cluster
 from qoslint.cluster.assembly.cluster import assemble_clusters
@@ -51,16 +52,14 @@ def load_run(run_spec: RunSpec, shared: SharedRenders | None = None) -> ProjectS
 
 def _load_state(run_spec: RunSpec, shared: SharedRenders) -> ProjectState:
     try:
-        revisions = _load_revisions(run_spec, shared)
+        return _load_revisions(run_spec, shared)
     except StalePlanError:  # The store is empty now.
-        revisions = _load_revisions(run_spec, shared)
-    return _evaluate_revisions(revisions)
+        return _load_revisions(run_spec, shared)
 
 
-def _load_revisions(
-    run_spec: RunSpec, shared: SharedRenders
-) -> list[tuple[RevisionLoader, RunSpec]]:
-    """Load the base, if any, and the head. Return each with the run spec narrowed to the change."""
+def _load_revisions(run_spec: RunSpec, shared: SharedRenders) -> ProjectState:
+    """Load the base, if any, and the head, each with the run spec narrowed to the change."""
+    evaluator = _Evaluator()
     wanted = _list_wanted_paths(run_spec)
     loaders = [RevisionLoader(item, wanted, shared) for item in (run_spec.base, run_spec) if item]
     while True:  # A fetched source can name more targets and sources.
@@ -71,7 +70,7 @@ def _load_revisions(
             head.keep_assumed_remotes(base.discovery)
         if _fetch_missing_sources(loaders):
             continue
-        run_specs = _load_selection(loaders)
+        run_specs = _load_selection(loaders, evaluator)
         if not _fetch_missing_sources(loaders):
             break
     for loader in loaders:
@@ -79,10 +78,10 @@ def _load_revisions(
         for target in loader.discovery.plan.targets:
             if target.is_skipped:
                 _LOGGER.debug("skipped %s: it cannot affect the selection", target.name)
-    return list(zip(loaders, run_specs, strict=True))
+    return evaluator.evaluate(zip(loaders, run_specs, strict=True))
 
 
-def _load_selection(loaders: Sequence[RevisionLoader]) -> Sequence[RunSpec]:
+def _load_selection(loaders: Sequence[RevisionLoader], evaluator: _Evaluator) -> Sequence[RunSpec]:
     """Load the selected parts and their context, and return the run spec of each revision."""
     if len(loaders) == 1:
         load_needed_parts(loaders[0], loaders[0].run_spec)
@@ -91,7 +90,7 @@ def _load_selection(loaders: Sequence[RevisionLoader]) -> Sequence[RunSpec]:
     from qoslint.project.selection.change_scope import load_change
 
     base, head = loaders
-    return load_change(base, head, _evaluate_revisions)
+    return load_change(base, head, evaluator.evaluate)
 
 
 def _fetch_missing_sources(loaders: Iterable[RevisionLoader]) -> bool:
@@ -112,9 +111,26 @@ def _list_wanted_paths(run_spec: RunSpec) -> PathSet:
         paths = (".",)
     else:
         paths = selection.paths
-    if "." not in paths and run_spec.find_extent() is Extent.PROJECT:
+    is_whole = run_spec.find_extent() is Extent.PROJECT and not run_spec.reads_less_for_images
+    if "." not in paths and is_whole:
         paths = (".",)
     return PathSet.from_paths(paths)
+
+
+class _Evaluator:
+    """Admits pods. A change is admitted to see what to load, and then often needs nothing more."""
+
+    def __init__(self) -> None:
+        self._inputs: Sequence[object] = ()
+        self._state: ProjectState | None = None
+
+    def evaluate(self, revisions: Iterable[tuple[RevisionLoader, RunSpec]]) -> ProjectState:
+        """Return the last state again, unless a run spec differs or more has been loaded."""
+        revisions = list(revisions)
+        inputs = [item for loader, run_spec in revisions for item in (loader.discovery, run_spec)]
+        if self._state is None or not all(map(is_, inputs, self._inputs)):
+            self._inputs, self._state = inputs, _evaluate_revisions(revisions)
+        return self._state
 
 
 def _evaluate_revisions(revisions: Iterable[tuple[RevisionLoader, RunSpec]]) -> ProjectState:

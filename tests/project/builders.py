@@ -2,6 +2,7 @@
 
 import json
 import random
+import re
 import subprocess
 import textwrap
 from pathlib import Path
@@ -10,6 +11,7 @@ from tests.builders import build_container, build_object, build_workload
 from tests.remote.download.conftest import certificate, home, server  # noqa: F401
 
 URL = "https://git.example/deploy"
+_TAG = re.compile(r'(app:v|newTag: v|"tag": "v)\d+')
 FLUX_SOURCE = {"kind": "GitRepository", "name": "flux-system", "namespace": "flux-system"}
 
 
@@ -396,6 +398,14 @@ class History:
     def edit(self):
         self.write(self.rng.choice(list(self.variable)))
 
+    def update_image(self):
+        """Commit what is staged, and then set a new tag in one file."""
+        self.repository.write({"README.md": str(self.rng.random())}).commit()
+        files = [path for path in sorted(Path().glob("*/*.yaml")) if _TAG.search(path.read_text())]
+        if files:
+            path = self.rng.choice(files)
+            path.write_text(_TAG.sub(rf"\g<1>{self.rng.randrange(2, 10**6)}", path.read_text()))
+
     def delete(self):
         Path(self.choose_file()).unlink()
 
@@ -423,3 +433,80 @@ class History:
             yield name
             if self.rng.random() < 0.7:
                 self.repository.write({"README.md": name}).commit()
+
+
+def tagged_deployment(name, image="app:1", memory="256Mi", **spec):
+    """Return a Deployment in block style, in which the image is the container's first key."""
+    fields = "".join(f"      {key}: {json.dumps(value)}\n" for key, value in spec.items())
+    return f"""\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{name: {name}, namespace: shop}}
+spec:
+  selector: {{matchLabels: {{app: {name}}}}}
+  template:
+    metadata:
+      labels:
+        app: {name}
+    spec:
+{fields}      containers:
+      - image: {image}
+        name: app
+        resources:
+          requests:
+            memory: {memory}
+          limits:
+            memory: 3Gi
+"""
+
+
+def format_snapshot(usage, *objects, **fields):
+    """Return a snapshot. `usage` has the memory of each Deployment in shop."""
+    measured = {
+        f"shop/Deployment/{name}/app": {"memory": memory, "cpu": "1m", "days": 14}
+        for name, memory in usage.items()
+    }
+    header = {"snapshotVersion": 1, "date": "2026-01-01", "kubernetes": "1.34", "window": "14d"}
+    return json.dumps({**header, "usage": measured, "objects": list(objects), **fields}, indent=1)
+
+
+NODE = {"name": "small", "capacity": {"cpu": 4, "memory": "2Gi"}, "count": 2}
+OUTLIVES = {"pods": {"name": "plain"}, "outlives": {"namespace": "shop"}}
+DESCRIPTIONS = {
+    "nodes": {".qoslint.yaml": json.dumps({"nodes": [NODE]})},
+    "complete": {".qoslint.yaml": json.dumps({"clusters": [{"name": "prod", "complete": True}]})},
+    "snapshot": {"qoslint-snapshot.yaml": format_snapshot({"plain": "4Gi", "built": "1Gi"})},
+    "expectations": {".qoslint.yaml": json.dumps({"nodes": [NODE], "expect": [OUTLIVES]})},
+}
+"""The ways to describe a cluster, each of which makes a rule or a verdict read all of it."""
+
+
+def build_tagged(description):
+    """Return a Flux project in which each kind of target has an image and an amount to edit."""
+    template = tagged_deployment(
+        "chart", "app:{{ .Values.tag }}", "{{ .Values.resources.limits.memory }}"
+    )
+    version = "      labels:\n        app.kubernetes.io/version: {{ .Values.tag | quote }}\n"
+    daemon = tagged_deployment("agent", memory="900Mi").replace("Deployment", "DaemonSet")
+    fixed = chart("charts/web") | DESCRIPTIONS[description]
+    fixed |= {
+        "charts/web/templates/deployment.yaml": template.replace("      labels:\n", version),
+        "clusters/prod/source.yaml": GIT_REPOSITORY,
+        "built/kustomization.yaml": "resources: [web.yaml]\nimages:\n- name: app\n  newTag: v1\n",
+        "other/web.yaml": tagged_deployment("other", priorityClassName="system-node-critical"),
+    }
+    for name in ("plain", "built", "release", "other"):
+        fixed[f"clusters/prod/{name}.yaml"] = flux_kustomization(name, name)
+    variable = {
+        "plain/web.yaml": lambda memory: tagged_deployment("plain", "app:v1", memory),
+        "built/web.yaml": lambda memory: tagged_deployment("built", "app", memory),
+        "release/web.yaml": lambda memory: helm_release(
+            "chart", None, values={"tag": "v1", **size(memory)}
+        ),
+    }
+    absent = {
+        "other/agent.yaml": lambda _: daemon,
+        "other/limits.yaml": limit_range,
+        "clusters/prod/broken.yaml": lambda _: flux_kustomization("broken", "missing"),
+    }
+    return fixed, variable, absent

@@ -410,6 +410,33 @@ def test_nodes_and_expectations_add_no_runs_of_helm(tmp_path, monkeypatch):
     assert runs[0] > 0
 
 
+def count_hook(repository):
+    """Return the counts of the hook with its default output, which has no eviction order."""
+    command = [sys.executable, "-c", COUNTER, "check", "--jobs=1", "--staged"]
+    run = subprocess.run(command, cwd=repository.root, capture_output=True, text=True, check=True)
+    counts = json.loads(run.stderr.splitlines()[-1])
+    return counts["renders"], counts["helm"], counts["blobs"], counts["parsed"]
+
+
+@pytest.mark.parametrize("description", ["nodes", "complete", "snapshot"])
+def test_new_tag_costs_the_same_in_a_described_cluster(tmp_path, monkeypatch, description):
+    def generate(count, tag):
+        files = generate_releases(count, "256Mi")
+        files["apps/app002/kustomization.yaml"] = "resources: [web.yaml]\n"
+        return files | {"apps/app002/web.yaml": builders.tagged_deployment("web", f"app:{tag}")}
+
+    results, described = [], builders.DESCRIPTIONS[description]
+    for count, config in ((3, {}), (3, described), (30, described)):
+        directory = tmp_path / str(len(results))
+        monkeypatch.setenv("QOSLINT_CACHE_DIR", str(directory / "cache"))
+        repository = Repository(directory / "project")
+        check_edit(repository, generate(count, 1) | config, generate(count, 2))
+        results.append(count_hook(repository))
+    plain, small, large = results
+    assert small == large
+    assert small[:2] == plain[:2]
+
+
 def test_new_finding_of_an_unchanged_release_is_traced(repository):
     before = generate_releases(3, "512Mi")
     _, report = check_edit(

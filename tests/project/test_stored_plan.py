@@ -28,6 +28,7 @@ from tests.project.builders import (
     format_config_map,
     format_values,
 )
+from tests.project.hook_runs import run_hook
 from tests.remote.download.conftest import certificate, home, server  # noqa: F401
 from tests.remote.download.servers import pack
 from tests.renderers.builders import CANARY
@@ -107,6 +108,23 @@ def test_every_result_equals_that_without_a_cache(repository, build, seed):
 @pytest.mark.parametrize("build", UNUSUAL_PROJECTS)
 def test_no_shortcut_changes_the_result_of_the_hook(repository, build, seed):
     assert_hook_misses_nothing(History(repository, build, seed))
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("description", builders.DESCRIPTIONS)
+def test_described_cluster_gives_the_results_of_a_run_that_loads_everything(
+    repository, description, seed
+):
+    history = History(repository, lambda: builders.build_tagged(description), seed)
+    check()
+    shortcuts = 0
+    for name in history.iter_steps([history.edit] * 2 + [history.update_image] * 5):
+        hook = run_hook()
+        assert hook == run_hook("--no-cache"), name
+        assert hook.verdict == run_hook(loads_everything=True).verdict, name
+        assert get_verdict(check("--staged"))[:2] == get_verdict(check_everything())[:2], name
+        shortcuts += hook.is_image_update
+    assert bool(shortcuts) == (description != "expectations")
 
 
 @pytest.mark.parametrize("seed", SEEDS)

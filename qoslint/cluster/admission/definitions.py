@@ -11,6 +11,7 @@ from collections.abc import Collection, Hashable, Iterable, Iterator
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+from qoslint.cluster.manifests.images import get_program
 from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.cluster.manifests.workloads import KUSTOMIZED
 from qoslint.core.grouping import group_by
@@ -81,5 +82,4 @@ def _get_program(evaluated: EvaluatedWorkload) -> str:
     """Return `redis` if the first container of the manifest runs `docker.io/library/redis:7`."""
     assert evaluated.effective is not None
     containers = evaluated.effective.authored.containers
-    image = containers[0].image if containers else ""
-    return image.partition("@")[0].rpartition("/")[2].partition(":")[0]
+    return get_program(containers[0].image) if containers else ""

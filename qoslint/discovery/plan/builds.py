@@ -109,6 +109,12 @@ class BuildPart:
             return frozenset()
         return self.contents.tested_groups if self.contents else None
 
+    @property
+    def may_fail(self) -> bool:
+        """Whether no complete render is known. The CRDs of its cluster can change a render."""
+        contents = self.contents
+        return contents is None or contents.is_partial or bool(contents.tested_groups)
+
 
 @dataclass(eq=False)
 class Build:

@@ -77,6 +77,8 @@ class Change:
     """The footprints of the changed objects, or their whole clusters if a rule reads that much."""
     own_footprints: frozenset[Footprint]
     """The footprints of the changed objects, whatever the rules read."""
+    edited_files: frozenset[str]
+    """`files`, and the inputs of `targets` that differ."""
 
     def has_source_of(self, document: AnyDocument) -> bool:
         """Return whether a document, or its source text, changed."""

@@ -142,7 +142,7 @@ def test_old_finding_of_an_injected_container_is_reported(check_edit):
     sidecar += "        sidecar.istio.io/inject: 'true'\n"
     files = build_files() | {CONFIG: json.dumps({"nodes": [NODE], "injectors": ["istio"]})}
     files[WEB] = files[WEB].replace("      labels:\n", sidecar)
-    assert "QOS503" in check_edit(files, NEW_IMAGE).rules
+    assert check_edit(files, NEW_IMAGE).rules == ["QOS801"]
 
 
 def test_quota_of_a_snapshot_counts_the_unchanged_pods(check_edit):

@@ -23,6 +23,7 @@ RUNS = {
     "ecosystem": ("{qoslint} {qoslint} --clones={clones} --list={list}", r"1 repositories: "),
     "fuzz": ("--count=3", r"3 mutations, 0 failures"),
     "hook": ("{qoslint} {shop} --commits=1 --verify=1", r"same without a cache\n(.*\n)*Median"),
+    "image_update": ("{shop} HEAD --rounds=1", r"Snapshot: .* ratio"),
     "ineffective_values": ("precision {clones} {shop}", r"true: charts/mail/values.yaml"),
     "interrupt": ("--rounds=1", r"10 kills"),
     "mutate": (

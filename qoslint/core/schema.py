@@ -209,11 +209,8 @@ def validate_list_item(item: Json, name: str, field: str, index: int) -> Iterato
 
 
 def _iter_problems(data: Json, schema: Json, root: FieldPath) -> Iterator[SchemaProblem]:
-    from qoslint.core.schema_precheck import is_certainly_valid  # Many runs validate nothing.
-
-    if is_certainly_valid(data, schema):
-        return
-    from jsonschema import Draft202012Validator  # The import takes about 70 ms.
+    # The import takes about 70 ms, and a run without configuration validates nothing.
+    from jsonschema import Draft202012Validator
 
     # jsonschema visits mapping keys in arbitrary order, so the errors must be sorted.
     errors = Draft202012Validator(schema).iter_errors(data)

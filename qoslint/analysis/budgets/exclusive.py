@@ -15,6 +15,7 @@ from qoslint.cluster.nodes.placement import HOSTNAME_LABEL
 from qoslint.core.fields import Fields, as_list, get_field, get_str, iter_mappings
 
 _REQUIRED_TERMS = ("affinity", "podAntiAffinity", "requiredDuringSchedulingIgnoredDuringExecution")
+_PER_POD_LABELS = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
 _ANY_ADDRESS = ("", "0.0.0.0")
 
 
@@ -65,6 +66,8 @@ def _iter_host_ports(spec: Fields) -> Iterator[ExclusiveKey]:
 def _repels_own_pods(term: Fields, evaluated: EvaluatedWorkload) -> bool:
     """Follow `pkg/scheduler/framework/types.go AffinityTerm.Matches` (v1.34), for one hostname."""
     if term.get("topologyKey") != HOSTNAME_LABEL or term.get("mismatchLabelKeys"):
+        return False
+    if any(key in _PER_POD_LABELS for key in as_list(term.get("matchLabelKeys"))):
         return False
     namespaces, namespace_selector = as_list(term.get("namespaces")), term.get("namespaceSelector")
     has_default_namespace = not namespaces and namespace_selector is None

@@ -127,7 +127,8 @@ class NodeLoad(Load):
     def missing_slots(self) -> Slots | None:
         """The pods that lack the most slots, if any do."""
         by_size = (self._get_slots(key).values() for key in self.budget.limits)
-        by_share = (self._count_own_slots(share, share.usage) for share in self._replicas)
+        own = (share for share in self._replicas if share.profiles == self.profiles)
+        by_share = (self._count_own_slots(share, share.usage) for share in own)
         tightest = min(chain(*by_size, by_share), key=attrgetter("spare"), default=None)
         return tightest if tightest and tightest.spare < 0 else None
 

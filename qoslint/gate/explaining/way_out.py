@@ -47,6 +47,8 @@ def _may_be_accepted(group: Sequence[Violation], head: ProjectState) -> bool:
         return False
     if any(item.explained_errors for item in group):
         return False
+    if group[0].full_nodes and len(head.all_clusters) > 1:
+        return False  # On a shared line, it would also accept the full nodes of other clusters.
     errors = (item for item in group if item.severity is Severity.ERROR)
     return any(
         item.lost or item.is_about_budget or item.baseline_state or item.may_be_deliberate

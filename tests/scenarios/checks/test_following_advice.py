@@ -658,7 +658,7 @@ CASES = [
 ]
 
 
-FOLLOWED_SEPARATELY = {"QOS009", "QOS011", "QOS217", "QOS711", "QOS907", "QOS712", "QOS713"}
+FOLLOWED_SEPARATELY = {f"QOS{number:03}" for number in (9, 11, 217, 711, 712, 713, 815, 907)}
 NOT_ABOUT_RESOURCES = {
     *(1, 2, 3, 4, 5, 6, 7, 8, 10),  # what a change does
     *(152, 211, 215, 216),  # what is known about the cluster

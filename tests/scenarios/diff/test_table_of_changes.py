@@ -122,6 +122,7 @@ LAYERED = write_chart(SIZED) | {
 }
 OVERRIDDEN = write_overlay(SIZED) | add_patch("/resources/limits/memory", "1Gi")
 LARGER = SIZED.removesuffix("1Gi\n") + "2Gi\n"
+ONE_NODE = {".qoslint.yaml": "nodes: [{name: a, maxCount: 1, capacity: {cpu: 8, memory: 4Gi}}]"}
 ROWS = {
     "Breaks a chart or an overlay, or gets a pod rejected": {
         **in_each_layout("syntax", "QOS901", SIZED.replace("cpu: 1", "cpu: [1", 1)),
@@ -141,6 +142,11 @@ ROWS = {
             f"service, {layout}": (write(SIZED, NO_SERVICES), write(SIZED, SERVICE), "QOS803")
             for layout, write in LAYOUTS.items()
         },
+    },
+    "Leaves replicas without room on "
+    "[nodes that state `maxCount`](nodes.md#see-the-room-on-the-nodes)": {
+        f"nodes, {layout}": (write(SIZED) | ONE_NODE, write(SIZED.replace("1Gi", "2Gi")), "QOS815")
+        for layout, write in LAYOUTS.items()
     },
     "Puts a CPU or memory request or limit where nothing reads it, as with a misspelled, repeated "
     "or wrongly indented key": {

@@ -188,6 +188,16 @@ def test_shared_profiles_only_warn_until_each_cluster_has_its_own(history):
     assert judge_change(history) == BLOCKED
 
 
+def test_no_suppression_is_offered_that_could_cover_another_cluster(history):
+    clusters = [{"name": name, "nodes": [build_pool()]} for name in ("staging", "prod")]
+    small = write_environment("staging", 1) | write_environment("prod", 1)
+    history.commit({CONFIG: json.dumps({"clusters": clusters})} | small)
+    history.commit(write_environment("staging", 17))
+    output = history.run("check", "--since=HEAD~1").output
+    assert "error QOS815" in output
+    assert "ignore[QOS815]" not in output
+
+
 def test_deploying_an_existing_directory_fails(history):
     files = write(build_application("web"), file="argo/web.yaml") | configure()
     for name in ("web", "api"):

@@ -18,6 +18,7 @@ from tests.scenarios.nodes.builders import (
 from tests.scenarios.quotas.builders import build_application, build_autoscaler, build_batch
 
 GPU = "nvidia.com/gpu"
+POD_INDEX = "apps.kubernetes.io/pod-index"
 CANNOT_RUN = "The pods on node profile general cannot all run: "
 PORT = {"ports": [{"containerPort": 80, "hostPort": 80}]}
 SIDECAR = build_container("proxy", {"memory": "2Gi"}, restartPolicy="Always")
@@ -103,6 +104,7 @@ def build_port(**fields):
         [build_app("web", 3, affinity=repel("web", topologyKey="example.com/rack"))],
         [build_app("web", 3, affinity=repel("web", namespaces=["other"]))],
         [build_app("web", 3, affinity=repel("web", mismatchLabelKeys=["tenant"]))],
+        [build_app("web", 3, affinity=repel("web", matchLabelKeys=[POD_INDEX]))],
         [build_app("web", 3, container={"ports": [{"containerPort": 80}]})],
         [
             build_app("web", 2, container=PORT),

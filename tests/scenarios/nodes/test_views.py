@@ -196,6 +196,14 @@ def test_diff_does_not_show_missing_slots_as_room(history):
     assert "room again" not in output
 
 
+def test_missing_slots_of_one_profile_are_not_stated_for_a_larger_set(history):
+    pools = configure(build_pool("a"), build_pool("b"))
+    other = build_app("other")
+    history.commit(pools | write(build_app("web", 5, "3Gi"), other))
+    history.commit(write(build_app("web", 5, "3Gi", nodeSelector={"pool": "b"}), other))
+    assert read_output(history, "diff", "HEAD~1").count("cannot all run") == 1
+
+
 def test_new_image_moves_no_room(history):
     history.commit(configure() | write(*APPS))
     history.commit(

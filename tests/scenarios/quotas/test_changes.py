@@ -7,7 +7,7 @@ import pytest
 from qoslint.analysis.budgets import balances
 from qoslint.analysis.budgets import quotas as quota_loads
 from qoslint.core.escaping import escape_markdown
-from qoslint.diff import quotas as quota_changes
+from qoslint.diff import budgets as budget_changes
 from tests.builders import build_object
 from tests.scenarios.quotas.builders import (
     CLAIMS,
@@ -306,7 +306,7 @@ def test_the_hook_adds_up_nothing_for_the_view(shop, monkeypatch):
 
 
 def test_similar_quotas_share_one_sum(shop, monkeypatch):
-    comparisons = record_calls(monkeypatch, quota_changes, "_compare_users")
+    comparisons = record_calls(monkeypatch, budget_changes, "_compare_users")
     sums = record_calls(monkeypatch, quota_loads, "count_pod_demand")
     quotas = (build_quota({MEMORY: f"{size}Gi"}, f"up-to-{size}") for size in range(10, 40))
     shop.commit({QUOTA_FILE: dump(*quotas)}).commit(LARGER)

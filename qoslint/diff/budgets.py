@@ -52,6 +52,14 @@ class BudgetChange:
         assert balance is not None
         return balance
 
+    @property
+    def ends_excess(self) -> bool:
+        """Whether an excess is gone, and not because fewer pods are counted."""
+        old, new = self.before, self.after
+        if old is None or new is None or not old.is_exceeded or new.is_exceeded:
+            return False
+        return not any(_is_less_known(old, new, key) for key in old.keys.keys() & new.keys.keys())
+
 
 class _Movement(NamedTuple):
     names: frozenset[str]
@@ -130,12 +138,14 @@ def _list_unblocked(old: Balance | None, new: Balance | None) -> list[BlockedAct
         return []
     after, unblocked = _index_blocked(new), []
     for identity, item in _index_blocked(old).items():
-        # The old pods of a workload that is now rejected or unknown may keep their room.
-        former, latter = old.get_demand(item.key), new.get_demand(item.key)
-        is_less_known = bool(latter.uncertainties - former.uncertainties)
-        if identity not in after and not is_less_known and new.has_tried(item):
+        if identity not in after and not _is_less_known(old, new, item.key) and new.has_tried(item):
             unblocked.append(item)
     return unblocked
+
+
+def _is_less_known(old: Balance, new: Balance, key: str) -> bool:
+    """The old pods of a workload that is now rejected or unknown may keep their room."""
+    return bool(new.get_demand(key).uncertainties - old.get_demand(key).uncertainties)
 
 
 def _compare_users(old: Demand, new: Demand, key: str) -> _Movement:

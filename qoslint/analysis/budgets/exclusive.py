@@ -35,20 +35,20 @@ class ExclusiveKey(str):
 def iter_exclusive_keys(evaluated: EvaluatedWorkload) -> Iterator[ExclusiveKey]:
     """Yield what each pod of a workload needs for itself on its node."""
     spec = evaluated.workload.pod_spec
-    yield from _iter_host_ports(spec)
+    yield from _iter_host_ports(spec, evaluated.label)
     terms = iter_mappings(get_field(spec, *_REQUIRED_TERMS))
     own = [term for term in terms if _repels_own_pods(term, evaluated)]
     if own and evaluated.workload.object.metadata.get("name"):
-        # With `matchLabelKeys`, as for `pod-template-hash`, a term may select only one revision.
-        spans_revisions = any(not term.get("matchLabelKeys") for term in own)
+        spans_revisions = any(_selects_all_revisions(term, evaluated) for term in own)
         phrase = f"the anti-affinity of {evaluated.label}"
         yield ExclusiveKey(phrase, spans_revisions=spans_revisions)
 
 
-def _iter_host_ports(spec: Fields) -> Iterator[ExclusiveKey]:
+def _iter_host_ports(spec: Fields, owner: str) -> Iterator[ExclusiveKey]:
     """Follow `pkg/scheduler/util/utils.go GetHostPorts` (v1.34).
 
-    A port on one address also conflicts with the same port on all of them. That is not counted.
+    A port on one address is counted only among the pods of its owner. The key is printed, and so
+    must not have the address, which can come from a Secret.
     """
     inits = iter_mappings(spec.get("initContainers"))
     sidecars = (item for item in inits if item.get("restartPolicy") == "Always")
@@ -58,7 +58,7 @@ def _iter_host_ports(spec: Fields) -> Iterator[ExclusiveKey]:
         for port in iter_mappings(container.get("ports")):
             number, address = port.get(field), get_str(port, "hostIP")
             if type(number) is int and number > 0:
-                place = "" if address in _ANY_ADDRESS else f" on {address}"
+                place = "" if address in _ANY_ADDRESS else f" of {owner}"
                 protocol = get_str(port, "protocol") or "TCP"
                 yield ExclusiveKey(f"host port {number}/{protocol}{place}")
 
@@ -76,3 +76,11 @@ def _repels_own_pods(term: Fields, evaluated: EvaluatedWorkload) -> bool:
     selector = term.get("labelSelector")
     requirements = parse_label_selector(selector) if isinstance(selector, dict) else None
     return requirements is not None and matches_labels(requirements, evaluated.workload.pod_labels)
+
+
+def _selects_all_revisions(term: Fields, evaluated: EvaluatedWorkload) -> bool:
+    """An update can change any label, such as a version, that is not in the workload's selector."""
+    fixed = get_field(evaluated.workload.object.data, "spec", "selector")
+    selectors = (parse_label_selector(item) or () for item in (term.get("labelSelector"), fixed))
+    keys, fixed_keys = ({item.key for item in selector} for selector in selectors)
+    return keys <= fixed_keys and not term.get("matchLabelKeys")

@@ -104,7 +104,11 @@ class NodeBalance(Balance):
 
     def get_demand(self, key: str) -> Demand:
         """Return the demand of the pods, which is the same for every key."""
-        return self.load.demand
+        return self._demand
+
+    @cached_property
+    def _demand(self) -> Demand:
+        return Demand(self.load.shares, self.loads.demand.uncertainties)
 
     @cached_property
     def today(self) -> NodeLoad:

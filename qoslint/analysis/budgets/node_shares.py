@@ -6,7 +6,7 @@ of unknown value matches, except for a DaemonSet, which counts only where it cer
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, fields, replace
 from enum import StrEnum, auto
 from itertools import chain
@@ -22,6 +22,7 @@ from qoslint.analysis.budgets.pods import (
     name_workload,
 )
 from qoslint.analysis.budgets.reach import has_known_namespace
+from qoslint.analysis.budgets.tolerations import iter_possible_tolerations
 from qoslint.analysis.scheduling import find_unschedulable
 from qoslint.analysis.smallest_pods import shrink_cluster
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
@@ -126,7 +127,7 @@ def count_node_demand(whole: EvaluatedCluster) -> Demand:
         elif item.workload in unschedulable:
             found[item] = Omission.UNSCHEDULABLE
         else:
-            found[item] = _place_share(shares[item], evaluated.kubelets)
+            found[item] = _place_share(shares[item], evaluated)
     _omit_possible_copies(found, evaluated.cluster)
     _align_definitions(found)
     placed = (share for share in found.values() if isinstance(share, NodeShare))
@@ -157,16 +158,19 @@ def _is_deployed(obj: KubeObject, cluster: Cluster) -> bool:
     return is_named or bool(target and target.is_configured)
 
 
-def _place_share(share: PodShare, kubelets: Sequence[Kubelet]) -> NodeShare | Omission | None:
+def _place_share(share: PodShare, cluster: EvaluatedCluster) -> NodeShare | Omission | None:
     """Return the share with its profiles and its exclusive keys; see `PodUsers.find_share`."""
     evaluated, kind = share.evaluated, share.object.kind
     assert evaluated.effective is not None
     pod = evaluated.effective.pod
     if _can_wait(evaluated, pod):
         return Omission.WAITING
+    if kind != DAEMON_SET:
+        added = iter_possible_tolerations(evaluated, share.usage, cluster.cluster)
+        pod = pod._replace(tolerations=(*pod.tolerations, *added))
 
     profiles, assumed = set(), set[str]()
-    for kubelet in kubelets:
+    for kubelet in cluster.kubelets:
         node = kubelet.node
         if explain_node_mismatch(node, pod, kind):
             continue

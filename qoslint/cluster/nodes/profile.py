@@ -100,7 +100,7 @@ NO_PROFILE_HELP = (
 )
 """Help text for a cluster without node profiles."""
 
-MAX_COUNT_HINT = "# Give a profile maxCount, its most nodes, to fail a change that overfills them."
+MAX_COUNT_HINT = "# To fail a change that overfills a pool, give its profile a maxCount of nodes."
 """A comment for a printed configuration. No import can tell whether a pool may grow."""
 
 

@@ -33,7 +33,7 @@ class Fault(Enum):
 
     RESOURCES = auto()
     """An error in a request, a limit, a priority or a node."""
-    QUOTA = auto()
+    BUDGET = auto()
     """A change makes replicas, claims or objects exceed a quota or the nodes."""
     INVALID_OBJECT = auto()
     """Any other reason for which the API server rejects an object."""
@@ -283,7 +283,7 @@ def _is_excused_by_entry(evidence: Evidence | Severity, baseline: BaselineState)
     if isinstance(evidence, Severity):
         return True
     # The entry accepts the warning of a full run, and not the harm that a change does.
-    return evidence.loss is None and evidence.fault is not Fault.QUOTA
+    return evidence.loss is None and evidence.fault is not Fault.BUDGET
 
 
 def _weigh(evidence: Evidence) -> Verdict:
@@ -354,7 +354,7 @@ def _choose_row(evidence: Evidence) -> DeploymentStatus:
 
 def _find_maximum(deployment_status: DeploymentStatus, evidence: Evidence) -> Severity | None:
     row = _MAXIMUMS[deployment_status]
-    if evidence.fault in (Fault.RESOURCES, Fault.QUOTA):
+    if evidence.fault in (Fault.RESOURCES, Fault.BUDGET):
         return row.resources
     if evidence.fault is Fault.INVALID_OBJECT:
         return row.invalid_object
@@ -380,7 +380,7 @@ def _can_explain(doubt: Doubt, fault: Fault) -> bool:
         return fault is Fault.INVALID_OBJECT or doubt.may_set_amounts
     if doubt.kind is DoubtKind.PLACEHOLDER and doubt.is_in_complaint:
         return True  # A chart may compute the size of a claim from it.
-    if doubt.kind is DoubtKind.PLACEHOLDER and fault is Fault.QUOTA:
+    if doubt.kind is DoubtKind.PLACEHOLDER and fault is Fault.BUDGET:
         return True  # It may decide how many pods there are.
     # A placeholder that reaches a rejected field makes the pod unknown, so it never gets here.
     return doubt.kind in (DoubtKind.GUESSED_VALUES, DoubtKind.CLUSTER_DEFAULTS, DoubtKind.FRAGMENT)

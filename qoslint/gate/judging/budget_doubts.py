@@ -40,7 +40,7 @@ class BudgetDoubts:
         return None if is_exceeded(certain) else uncertain[0]
 
     def _collect_for_object(self, obj: KubeObject) -> Evidence:
-        evidence = self._errors.collect(obj.document, Fault.QUOTA)
+        evidence = self._errors.collect(obj.document, Fault.BUDGET)
         return self._errors.drop_printed_placeholders(evidence, obj.document)
 
     def _count_proven(self, head: Demand, base: Demand | None) -> Demand:

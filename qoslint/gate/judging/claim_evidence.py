@@ -121,7 +121,7 @@ class ClaimEvidence:
         if decide(evidence).severity is not Severity.ERROR:
             return evidence
         document = bound.limit_range.document
-        return errors.drop_printed_placeholders(errors.collect(document, Fault.QUOTA), document)
+        return errors.drop_printed_placeholders(errors.collect(document, Fault.BUDGET), document)
 
     @cached_property
     def _cluster_pairs(self) -> list[ClusterPair]:

@@ -61,7 +61,7 @@ class NodeEvidence:
         blamed = _blame_growth(violation, load, old, after.cluster)
         excuse = self._doubts.find_excuse(proven.shares, lambda i: proven.restrict(i).is_exceeded)
         doubts = tuple(self._iter_node_doubts(proven, after))
-        return blamed.with_evidence(excuse or Evidence(Fault.QUOTA, doubts=doubts))
+        return blamed.with_evidence(excuse or Evidence(Fault.BUDGET, doubts=doubts))
 
     def is_worse(self, violation: Violation) -> bool:
         """Return whether the nodes newly lack the room, or lack more of it than at the base."""

@@ -93,7 +93,7 @@ def _describe_budget(change: BudgetChange) -> Iterator[str]:
     if isinstance(change.after, NodeBalance) and change.after.is_exceeded:
         if not any(item.is_exceeded for item in change.keys):  # The figures would look like room.
             yield f"The pods cannot all run: {describe_excess(change.after.load)}"
-    elif isinstance(change.before, NodeBalance) and change.before.is_exceeded and change.after:
+    elif isinstance(change.before, NodeBalance) and change.ends_excess:
         yield "No shortage is found any more"
     yield from (f"No room is left for {text}" for text in _name_activities(change.blocked))
     yield from (f"There is room again for {text}" for text in _name_activities(change.unblocked))

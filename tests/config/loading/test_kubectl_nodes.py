@@ -193,7 +193,7 @@ def test_remarks_are_printed_as_comments():
     lines = format_profiles_yaml(import_node_profiles([NODE])).splitlines()
     assert lines[0].startswith("# The kubelet fields of workers are inferred")
     assert lines[1] == 'kubernetes: "1.33"'
-    assert lines[2].startswith("# Give a profile maxCount")
+    assert lines[2].startswith("# To fail a change that overfills a pool")
     assert lines[3:5] == ["nodes:", "  - name: workers"]
 
 

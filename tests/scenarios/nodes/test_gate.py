@@ -14,7 +14,7 @@ from tests.scenarios.nodes.builders import (
     judge_change,
     write,
 )
-from tests.scenarios.quotas.builders import build_application, build_autoscaler
+from tests.scenarios.quotas.builders import build_application, build_autoscaler, build_object
 
 GPU = "nvidia.com/gpu"
 BLOCKED, WARNED, SILENT = ["error"], ["warning"], []
@@ -170,6 +170,45 @@ def test_assumed_limit_only_warns_until_it_is_stated(history, doubted, stated, a
     assert reason in finding["help"]
     history.commit(configure(*stated) | small).commit(write(app))
     assert judge_change(history) == BLOCKED
+
+
+SANDBOX = [{"key": "sandbox", "effect": "NoSchedule"}]
+TOLERATING_NAMESPACE = build_object("Namespace", "shop", None)
+TOLERATING_NAMESPACE["metadata"]["annotations"] = {
+    "scheduler.alpha.kubernetes.io/defaultTolerations": json.dumps(SANDBOX)
+}
+TOLERATING_RULE = {
+    "name": "tolerate",
+    "match": {"any": [{"resources": {"kinds": ["Pod"]}}]},
+    "mutate": {"patchStrategicMerge": {"spec": {"tolerations": SANDBOX}}},
+}
+TOLERATING_POLICY = build_object(
+    "ClusterPolicy", "tolerate", None, "kyverno.io/v1", spec={"rules": [TOLERATING_RULE]}
+)
+
+
+@pytest.mark.parametrize(
+    ("fields", "others", "verdict"),
+    [
+        ({}, [], BLOCKED),
+        ({"runtimeClassName": "gvisor"}, [], SILENT),
+        ({}, [TOLERATING_NAMESPACE], SILENT),
+        ({}, [TOLERATING_POLICY], SILENT),
+    ],
+)
+def test_tainted_pool_counts_if_admission_may_add_the_toleration(history, fields, others, verdict):
+    pools = configure(build_pool(), build_pool("sandbox", taints=SANDBOX))
+    history.commit(pools | write(build_app("web", 2, **fields), *others))
+    history.commit(write(build_app("web", 17, **fields), *others))
+    assert judge_change(history) == verdict
+
+
+def test_pod_tolerates_the_taint_of_its_device(history):
+    tainted = build_pool("b", devices={GPU: 1}, taints=[{"key": GPU, "effect": "NoSchedule"}])
+    history.commit(configure(build_pool(devices={GPU: 1}), tainted))
+    for replicas, verdict in ((4, SILENT), (5, BLOCKED)):
+        history.commit(write(build_app("web", replicas, devices={GPU: 1})))
+        assert judge_change(history) == verdict
 
 
 def write_environment(name, replicas):

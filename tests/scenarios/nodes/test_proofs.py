@@ -288,6 +288,21 @@ def test_blocked_rollout_ends_with_each_remedy(history, objects, lack):
     assert find_shortages(history) == []
 
 
+def test_address_of_a_host_port_is_not_printed(history):
+    app = build_app("web", 3, container=build_port(hostIP="10.0.0.1"))
+    [message] = list_messages(history.commit(configure() | write(app)))
+    assert "host port 80/TCP of Deployment shop/web needs a node for each of 3 pods" in message
+
+
+def test_anti_affinity_to_a_version_blocks_no_rollout(history):
+    affinity = repel("web", labelSelector={"matchLabels": {"app": "web", "version": "1"}})
+    app = build_app("web", 2, rolls=True, affinity=affinity)
+    app["spec"]["template"]["metadata"]["labels"] = {"app": "web", "version": "1"}
+    assert find_shortages(history.commit(configure() | write(app))) == []
+    app["spec"]["replicas"] = 3
+    assert list_messages(history.commit(write(app)))[0].startswith(CANNOT_RUN)
+
+
 def test_anti_affinity_within_a_revision_limits_only_the_replicas(history):
     affinity = repel("web", matchLabelKeys=["pod-template-hash"])
     history.commit(configure() | write(build_app("web", 2, rolls=True, affinity=affinity)))

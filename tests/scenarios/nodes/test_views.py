@@ -204,6 +204,13 @@ def test_missing_slots_of_one_profile_are_not_stated_for_a_larger_set(history):
     assert read_output(history, "diff", "HEAD~1").count("cannot all run") == 1
 
 
+@pytest.mark.parametrize(("memory", "is_repaired"), [("512Mi", True), ("100Gi", False)])
+def test_pods_that_fit_on_no_node_end_no_shortage(history, memory, is_repaired):
+    history.commit(configure() | write(build_app("web", 20)))
+    history.commit(write(build_app("web", 20, memory)))
+    assert ("No shortage is found" in read_output(history, "diff", "HEAD~1")) is is_repaired
+
+
 def test_new_image_moves_no_room(history):
     history.commit(configure() | write(*APPS))
     history.commit(

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
+from posixpath import dirname
 from typing import NamedTuple
 
 from qoslint.cluster.assembly.cluster import Cluster
@@ -27,7 +28,7 @@ from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.pod import NodeSelectorTerm, VolumeAffinity
 from qoslint.k8s.api.workloads import decode_node_selector_terms
 
-_VOLUME_KIND = "", "PersistentVolume"
+VOLUME_KIND = "", "PersistentVolume"
 
 
 class Binding(NamedTuple):
@@ -43,7 +44,7 @@ class BoundVolumes:
     def __init__(self, cluster: Cluster) -> None:
         """Index them by name. Without node profiles, they decide nothing."""
         self._cluster = cluster
-        volumes = cluster.list_present(_VOLUME_KIND) if cluster.nodes else ()
+        volumes = cluster.list_present(VOLUME_KIND) if cluster.nodes else ()
         claims = cluster.list_present(CLAIM_KIND) if volumes else ()
         self._volumes = group_by(volumes, attrgetter("name"))
         self._reserved = group_by(volumes, _read_claim_ref)
@@ -54,7 +55,7 @@ class BoundVolumes:
         for names in self._iter_claim_names(workload) if self._volumes else ():
             found = [self._find_bound(name, workload.object) for name in names]
             objects = [obj for group in found for obj in group]
-            volumes = [obj for obj in objects if (obj.group, obj.kind) == _VOLUME_KIND]
+            volumes = [obj for obj in objects if (obj.group, obj.kind) == VOLUME_KIND]
             choices = list(map(_read_terms, volumes))
             # Of several replicas or definitions, one without an affinity can run anywhere.
             if found and all(found) and all(choices):
@@ -87,14 +88,16 @@ class BoundVolumes:
         names = {get_str(claim.data, "spec", "volumeName") for claim in claims} or {""}
         objects = list(claims)
         for volume in sorted(names):
-            named = self._volumes.get(volume, ()) if volume else self._reserved.get(key, ())
+            reserved = [obj for obj in self._reserved.get(key, ()) if _awaits_claim(obj, claims)]
+            named = self._volumes.get(volume, ()) if volume else reserved
             if not (volumes := self._select_applied(named, user)):
                 return []
             objects += volumes
         return objects
 
     def _select_applied(self, objects: Sequence[KubeObject], user: KubeObject) -> list[KubeObject]:
-        return [obj for obj in objects if self._cluster.is_applied_with(obj, user)]
+        applied = (obj for obj in objects if self._cluster.is_applied_with(obj, user))
+        return [obj for obj in applied if obj.target == user.target or not _is_left_out(obj, user)]
 
 
 @cache_for_run(maxsize=4)
@@ -107,6 +110,21 @@ def list_binding_objects(workload: Workload, cluster: Cluster) -> list[KubeObjec
     """Return the claims and the volumes that tie the pods of a workload to some nodes."""
     bindings = index_bound_volumes(cluster).iter_bindings(workload)
     return [obj for binding in bindings for obj in binding.objects]
+
+
+def _is_left_out(obj: KubeObject, user: KubeObject) -> bool:
+    """Return whether an object is a sample, or lies beside a kustomization that omits it."""
+    if obj.is_example or obj.is_unused:
+        return True
+    if obj.document.source.rendered or not user.document.source.rendered:
+        return False
+    return dirname(obj.file) in (dirname(user.file), dirname(user.origin_file))
+
+
+def _awaits_claim(volume: KubeObject, claims: Sequence[KubeObject]) -> bool:
+    """A `uid` may be that of a deleted claim, and another class shows that the claim has moved."""
+    classes = {get_str(obj.data, "spec", "storageClassName") for obj in (volume, *claims)}
+    return len(classes - {""}) < 2 and not get_str(volume.data, "spec", "claimRef", "uid")
 
 
 def _read_claim_ref(volume: KubeObject) -> tuple[str, str]:

@@ -49,6 +49,14 @@ def test_node_without_a_threshold_has_the_kernels_order_in_every_view(history):
     ]
 
 
+@pytest.mark.parametrize("config", [K3S, EVICTING])
+def test_summary_names_a_job_that_is_the_first_victim(history, config):
+    job = build_sized("load", ("64Mi", "4Gi"), kind="Job", restartPolicy="Never")
+    del job["spec"]["selector"]
+    history.commit(config | write(job, build_sized("web", ("1Gi", "1Gi"))))
+    assert "While it runs, the Job shop/load goes earlier." in read_output(history, "check")
+
+
 @pytest.mark.parametrize("seed", range(12))
 def test_first_victim_of_the_kernel_is_that_of_a_simulation(history, seed):
     rng, apps = random.Random(seed), []

@@ -6,6 +6,7 @@ import pytest
 
 from tests.builders import build_object
 from tests.scenarios.nodes.builders import (
+    CONFIG,
     HOSTNAME,
     build_app,
     build_pool,
@@ -70,9 +71,51 @@ def test_only_a_bound_volume_ties_its_pod(history, objects, hosts):
     assert list_hosts(history, "--node=oak") == [name for name in hosts if name == "oak"]
 
 
+LARGE = build_app("notes", 1, "4Gi", volumes=MOUNT)
+UNNAMED = build_claim("data", "1Gi", storageClassName="network")
+
+
+def build_reserved(reference=None, **spec):
+    volume = build_volume("oak", claim="data")
+    volume["spec"]["claimRef"] |= reference or {}
+    volume["spec"] |= spec
+    return volume
+
+
+@pytest.mark.parametrize(
+    ("volume", "file", "status"),
+    [
+        (build_reserved(), "disks/disk.yaml", 1),
+        (build_reserved(), "hack/disk.yaml", 0),
+        (build_reserved(), "docs/examples/disk.yaml", 0),
+        (build_reserved({"uid": "1f"}), "disks/disk.yaml", 0),
+        (build_reserved(storageClassName="local"), "disks/disk.yaml", 0),
+    ],
+)
+def test_sample_or_stale_volume_blocks_nothing(history, volume, file, status):
+    history.commit(NODES | write(LARGE, UNNAMED, file="app/app.yaml") | write(volume, file=file))
+    assert history.status("check", "--select=QOS801") == status
+
+
+@pytest.mark.slow
+def test_volume_that_the_kustomization_omits_blocks_nothing(history):
+    files = write(LARGE, UNNAMED, file="app/app.yaml") | write(build_reserved(), file="app/pv.yaml")
+    for resources, status in (("app.yaml, pv.yaml", 1), ("app.yaml", 0)):
+        history.commit(NODES | files | {"app/kustomization.yaml": f"resources: [{resources}]"})
+        assert history.status("check", "--select=QOS801") == status
+
+
+def test_finding_names_the_volume_and_how_to_leave_it_out(history):
+    history.commit(NODES | write(LARGE, UNNAMED) | write(build_reserved(), file="disks/disk.yaml"))
+    output = read_output(history, "check")
+    assert "note: disks/disk.yaml:" in output
+    assert "add it to `exclude`" in output
+    config = json.loads(NODES[CONFIG]) | {"exclude": ["disks/disk.yaml"]}
+    assert history.commit({CONFIG: json.dumps(config)}).status("check", "--select=QOS801") == 0
+
+
 def test_moving_a_volume_to_a_small_node_fails(history):
-    large = build_app("notes", 1, "4Gi", volumes=MOUNT)
-    history.commit(NODES | write(large, CLAIM) | write(build_volume(), file="disks/disk.yaml"))
+    history.commit(NODES | write(LARGE, CLAIM) | write(build_volume(), file="disks/disk.yaml"))
     history.commit(write(build_volume("oak"), file="disks/disk.yaml"))
     report = json.loads(history.run("check", "--since=HEAD~1", "--format=json").stdout)
     [finding] = report["findings"]

@@ -198,6 +198,6 @@ def test_report_explorer_starts_with_the_running_pods_of_the_summary(load):
     clusters = load([DB, WEB], format_summary(DB_USAGE)).state.clusters
     measured = load_usage(["usage.txt"], clusters, {})
     (node,) = build_explorer_document(clusters, measured.for_cluster, set())["nodes"]
-    assert [usage // MI for _, usage, _ in node["members"]] == [40, 600, 60]
+    assert [pod["measured"]["total"] // MI for pod in node["members"]] == [40, 600, 60]
     assert node["daemons"] == 200 * MI
     assert "1 pod without a running container" in node["assumptions"][0]

@@ -518,5 +518,5 @@ def test_the_report_and_the_simulation_assume_the_same_usage(qoslint, repository
     assert json.loads(qoslint("simulate", "-ojson").stdout)["unrequestedUsage"] == "64Mi"
     clusters = load(repository.root).state.clusters
     (node,) = build_explorer_document(clusters, lambda _: NO_MEASUREMENTS, set())["nodes"]
-    assert [usage for _, usage, _ in node["members"]] == [64 * 2**20]
-    assert "Unmeasured pods without a memory request start at 64Mi." in node["assumptions"]
+    assert (len(node["members"]), node["unrequestedUsage"]) == (1, 64 * 2**20)
+    assert node["assumptions"][0].endswith("start at 64Mi.")

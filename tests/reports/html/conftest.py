@@ -22,6 +22,7 @@ def browser():
 def open_report(browser, tmp_path):
     """Return a function that opens a report. A console message or a request fails the test."""
     page, problems, file = browser.new_page(), [], tmp_path / "report.html"
+    page.set_default_timeout(10_000)
     page.on("console", lambda message: problems.append(message.text))
     page.on("pageerror", lambda error: problems.append(error.message))
     page.on("request", lambda request: problems.append(request.url))

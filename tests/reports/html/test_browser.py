@@ -9,18 +9,17 @@ import pytest
 import qoslint
 from tests.builders import deployment, pod
 from tests.programs import require_variable
+from tests.reports.html.pages import EXAMPLES
 from tests.usage.snapshot.builders import autoscaler, memory
 
 pytestmark = pytest.mark.slow
-
-EXAMPLES = Path(__file__).parents[3] / "examples"
 
 
 @pytest.fixture
 def explorer(open_report):
     page = open_report(EXAMPLES / "pressure", usage=[EXAMPLES / "pressure/usage.yaml"])
     page.get_by_role("button", name="Node explorer").press("Enter")
-    page.get_by_role("button", name="shop/api").press("Enter")
+    page.locator("#ranking").get_by_role("button", name="shop/api").press("Enter")
     return page
 
 
@@ -29,7 +28,10 @@ def get_evicted(page):
 
 
 def test_growing_daemons_evict_pods_in_order(explorer):
-    daemons, priority = explorer.get_by_label("System daemons"), explorer.get_by_label("Priority")
+    daemons, priority = (
+        explorer.get_by_label("System daemons"),
+        explorer.get_by_label("Priority", exact=True),
+    )
     assert get_evicted(explorer) == []
     daemons.fill("1400")
     assert get_evicted(explorer) == ["log-shipper"]
@@ -60,14 +62,14 @@ def test_workload_with_several_definitions_appears_once(open_report, tmp_path):
         assert "as in rendered.yaml" in row
     assert "Not shown: 1 repeated definition." in page.locator("#workloads").inner_text()
     page.get_by_role("button", name="Node explorer").press("Enter")
-    assert page.get_by_role("button", name="shop/db").count() == 1
+    assert page.locator("#ranking").get_by_role("button", name="shop/db").count() == 1
 
     page = open_report(tmp_path / "db.yaml")
     assert "200Mi" in page.locator("#exposed tbody tr").inner_text()
 
 
 def test_pod_usage_and_selection_change_evictions(explorer):
-    explorer.get_by_role("button", name="batch/batch-import").click()
+    explorer.get_by_role("button", name="batch/batch-import").first.click()
     explorer.get_by_label("System daemons").fill("0")
     explorer.get_by_label("Memory usage").fill("2500")  # Fills only the kubepods cgroup.
     assert get_evicted(explorer) == ["batch-import"]
@@ -141,7 +143,7 @@ FLEET = {
 
 def test_opens_on_the_largest_cluster_and_its_busiest_node(open_report, repository):
     page = open_report(repository.write(FLEET).root)
-    assert page.get_by_label("Cluster").input_value() == "prod: 3 workloads"
+    assert page.get_by_label("Cluster", exact=True).input_value() == "prod: 3 workloads"
     assert page.locator("#workloads td .link").all_inner_texts() == ["api", "cache", "web"]
     assert page.locator("#exposed td.name").all_inner_texts() == ["default/web", "default/cache"]
     assert "Other clusters have 1 error" in page.inner_text("main")
@@ -150,8 +152,8 @@ def test_opens_on_the_largest_cluster_and_its_busiest_node(open_report, reposito
 
 
 def test_one_selector_switches_the_whole_page(open_report, repository):
-    page = open_report(repository.write(FLEET).root, "view=nodes&node=1&daemons=100")
-    page.get_by_label("Cluster").select_option("dev: 2 workloads, 1 error")
+    page = open_report(repository.write(FLEET).root, "view=nodes&daemons+prod+general=100")
+    page.get_by_label("Cluster", exact=True).select_option("dev: 2 workloads, 1 error")
     assert page.locator("#ranking .link").all_inner_texts() == ["default/tool"]
     assert page.get_by_label("System daemons").input_value() == "0"
     page.get_by_role("button", name="Overview").click()
@@ -165,7 +167,7 @@ def test_edits_change_class_and_score(explorer):
     explorer.get_by_label("limits.cpu").fill("1")
     assert badge.inner_text() == "Burstable"
     assert explorer.inner_text("#oom .selected td:last-child") == "849"
-    assert "explain shop/Deployment/api --what-if api:limits.cpu=1" in explorer.inner_text("pre")
+    assert explorer.inner_text("pre").endswith(" --what-if api:limits.cpu=1")
     explorer.get_by_label("limits.cpu").fill("0.5")
     assert badge.inner_text() == "Guaranteed"
     explorer.get_by_label("Add a sidecar").check()
@@ -182,7 +184,7 @@ def test_invalid_edits_are_explained_and_ignored(explorer):
 def test_link_restores_state(explorer):
     explorer.get_by_label("Add a sidecar").check()
     explorer.get_by_label("System daemons").fill("2000")
-    explorer.wait_for_url(re.compile("daemons=2000"))
+    explorer.wait_for_url(re.compile("worker=2000"))
     link, text = explorer.url, explorer.inner_text("main")
     explorer.goto("about:blank")
     explorer.goto(link)
@@ -191,7 +193,7 @@ def test_link_restores_state(explorer):
 
 
 @pytest.mark.parametrize(
-    "fragment", ["%%%", "view=nodes&daemons=x", "view=nodes&node=7", "cluster=1"]
+    "fragment", ["%%%", "view=nodes&daemons+teaching+worker=x", "view=nodes&edit.0.0.limits.cpu=1"]
 )
 def test_corrupt_link_shows_overview(open_report, fragment):
     text = open_report(EXAMPLES / "pressure", fragment).inner_text("main")
@@ -216,7 +218,9 @@ def test_peak_is_shown_next_to_request_and_limit(open_report, repository):
             "top.txt": "default web app 20m 510Mi",
         }
     )
-    page = open_report(repository.root, "workload=0", usage=[repository.root / "top.txt"])
+    page = open_report(
+        repository.root, "workload=default/Pod/web", usage=[repository.root / "top.txt"]
+    )
     assert "memory 1Gi 2Gi 510Mi" in " ".join(page.inner_text("#derivation").split())
 
 
@@ -239,7 +243,9 @@ def test_markup_and_bidirectional_marks_appear_as_text(open_report, tmp_path):
 
 
 @pytest.mark.parametrize("scheme", ["light", "dark"])
-@pytest.mark.parametrize("fragment", ["workload=1", "view=nodes&daemons=99999"])
+@pytest.mark.parametrize(
+    "fragment", ["workload=shop/Deployment/cart", "view=nodes&node=small&daemons+shop+small=99999"]
+)
 def test_is_accessible_on_a_phone(open_report, scheme, fragment):
     axe = require_variable("QOSLINT_TEST_AXE")
     page = open_report(EXAMPLES / "shop", fragment)
@@ -252,7 +258,7 @@ def test_is_accessible_on_a_phone(open_report, scheme, fragment):
 
 
 def test_priority_outside_int32_is_rejected(explorer):
-    explorer.get_by_label("Priority").fill(str(2**31))
+    explorer.get_by_label("Priority", exact=True).fill(str(2**31))
     assert "32 bits" in explorer.get_by_role("alert").inner_text()
 
 

@@ -5,6 +5,7 @@ import random
 
 import pytest
 
+from qoslint.cluster.nodes.fit import compute_requests
 from qoslint.eviction.usage import compute_max_memory
 from qoslint.k8s.api.features import resolve_features
 from qoslint.k8s.api.pod import (
@@ -35,6 +36,7 @@ EVALUATE = """text => JSON.stringify(JSON.parse(text).map(({pods, node}) =>
   kubelet.rankForEviction(pods, node).map(({id, pod, rank}) => [
     id, rank, kubelet.computeQos(pod), kubelet.computeOomScores(pod, node),
     kubelet.isCritical(pod), kubelet.computeMaxUsage(pod, node),
+    kubelet.computeRequest(pod, "cpu"), kubelet.computeRequest(pod, "memory"),
   ])))"""
 
 
@@ -88,9 +90,13 @@ def draw_case(rng):
             get_container_oom_score_adjust(pod, container, qos, memory, features)
             for _, container in pod.containers_with_paths()
         ]
-        pods.append({"id": index, "pod": serialize_pod(pod, features), "usage": usage})
+        # A measured pod keeps its place in a tie.
+        serialized = serialize_pod(pod, features)
+        pods.append({"id": index, "pod": serialized, "usage": usage, "measured": {}})
+        requests = compute_requests(pod, features)
         inputs.append(RankInput(usage, request, pod.priority, is_critical_pod(pod)))
         results.append([qos, scores, is_critical_pod(pod), compute_max_memory(pod, features)])
+        results[-1] += [requests.get(name, 0) // 10**6 for name in ("cpu", "memory")]
     expected = []
     for tie in rank_for_eviction(inputs, Signal.MEMORY):
         expected += [[index, len(expected) + 1, *results[index]] for index in tie]

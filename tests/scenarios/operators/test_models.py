@@ -321,7 +321,7 @@ def test_report_ranks_the_pod_after_an_unknown_kind(repository):
     clusters = load(repository.root).state.clusters
     document = build_explorer_document(clusters, lambda _: ClusterMeasurements({}, {}, ()), set())
     assert [row["name"] for row in document["workloads"]] == ["operator"]
-    assert [pod[0] for pod in document["nodes"][0]["members"]] == [0]
+    assert [pod["workload"] for pod in document["nodes"][0]["members"]] == [0]
 
 
 def test_storage_request_does_not_imply_pods(repository):

@@ -1,101 +1,108 @@
-/** Edits to a workload's priority, resources and containers. */
+/** The form that edits a pod's usage, priority, resources and containers. */
 
 import { html } from "lit-html";
-import { parseQuantity, RESOURCES } from "qoslint/kubelet";
-import { bind, data, state } from "qoslint/state";
-import { formatBlock, formatExplainCommand } from "qoslint/widgets";
+import { applyEdits, getScope } from "qoslint/edits";
+import { computeQos, RESOURCES } from "qoslint/kubelet";
+import {
+  formatFieldKey,
+  formatSelectionKey,
+  formatSettingKey,
+  formatUsageKey,
+  LISTS,
+  listBlocks,
+} from "qoslint/links";
+import { listPodProblems } from "qoslint/outcome";
+import { bind, data, state, update } from "qoslint/state";
+import { renderWhatIf } from "qoslint/whatif";
+import { formatBlock, renderBadge, renderSlider } from "qoslint/widgets";
 
-/** @type {readonly ResourceList[]} */
-const LISTS = ["requests", "limits"];
-/** @type {Block} */
-const SIDECAR = { name: "added-sidecar", type: "container", requests: {}, limits: {}, sources: {} };
+/** @import { Scenario } from "qoslint/scenario" */
 
-/** @type {(index: number) => Pod} */
-const getPod = (index) => /** @type {Pod} */ (data.workloads[index].pod);
-/** @type {(pod: Pod) => Block[]} */
-const listBlocks = (pod) => (pod.podLevel ? [pod.podLevel, ...pod.containers] : pod.containers);
-
-/** Return a function that gives a workload's pod with its edits applied. */
-export function createPodLookup() {
-  const keys = [...state.keys()].filter((key) => /^(edit|priority|sidecar)\./.test(key));
-  const edited = new Set(keys.map((key) => Number(key.split(".")[1])));
-  return (/** @type {number} */ index) =>
-    edited.has(index) ? applyEdits(index).pod : getPod(index);
+/** @param {Scenario} scenario */
+export function renderEditor(scenario) {
+  const { node, ranking, current } = scenario;
+  const workload = data.workloads[current.workload];
+  const edit = applyEdits(workload);
+  const rank = ranking.find(({ key }) => key === current.key)?.rank;
+  const sidecarKey = formatSettingKey("sidecar", workload);
+  const offNode = html`<p class="notice">This pod is off the node, so it uses none of its memory.
+    <button @click=${() => update({ [formatSelectionKey(node, current.key)]: 1 })}>Put it on the node</button>
+  </p>`;
+  const errors = edit.errors.map(
+    (error) => html`<p class="notice" role="alert">${error} The edits are not applied.</p>`,
+  );
+  return html`<section id="editor">
+    <h2 tabindex="-1">${current.name} ${renderBadge(computeQos(current.pod))}</h2>
+    <p class="muted">
+      <b id="rank">${rank ? `Rank ${rank} of ${ranking.length + node.stopped.length}.` : "Not ranked."}</b>
+      To edit another pod, select it in an order.
+    </p>
+    ${current.isOn ? "" : offNode}
+    ${listPodProblems(current, node).map((text) => html`<p class="outcome error">${text}</p>`)}
+    ${renderPriority(workload, edit.pod)}
+    ${listBlocks(edit.pod).map((block, i) => renderBlock(scenario, block, i))}
+    <label class="check">
+      <input type="checkbox" .checked=${state.get(sidecarKey) === "1"} @change=${bind(sidecarKey)}>
+      Add a sidecar without resources
+    </label>
+    ${errors.length ? errors : renderWhatIf(scenario, edit)}
+  </section>`;
 }
 
 /**
- * Return the edited pod, or the original one if there are errors, and the `--what-if` values.
- * @param {number} index
+ * @param {Workload} workload
+ * @param {Pod} pod
  */
-function applyEdits(index) {
-  const pod = structuredClone(getPod(index));
-  const errors = [];
-  const assignments = [];
-  for (const [position, block] of listBlocks(pod).entries()) {
-    for (const resource of RESOURCES) {
-      for (const list of LISTS) {
-        const text = state.get(`edit.${index}.${position}.${list}.${resource}`)?.trim();
-        if (text === undefined || text === (block[list][resource] ?? "")) continue;
-        const prefix = block.type === "pod" ? "resources." : `${block.name}:`;
-        assignments.push(`${prefix}${list}.${resource}=${text}`);
-        if (!text) delete block[list][resource];
-        else if (parseQuantity(text) !== null) block[list][resource] = text;
-        else errors.push(`"${text}" is not a quantity. Use a value such as 500m or 512Mi.`);
-      }
-      const limit = block.limits[resource];
-      if (!limit) continue;
-      block.requests[resource] ??= limit;
-      if (Number(parseQuantity(block.requests[resource])) > Number(parseQuantity(limit))) {
-        errors.push(`${formatBlock(block)}: the ${resource} request exceeds the limit.`);
-      }
-    }
-  }
-  const priority = state.get(`priority.${index}`) ?? String(pod.priority);
-  pod.priority = Number(priority);
-  if (!/^-?\d+$/.test(priority) || pod.priority < -(2 ** 31) || pod.priority >= 2 ** 31) {
-    errors.push("The priority must be an integer of at most 32 bits.");
-  }
-  if (state.get(`sidecar.${index}`) === "1") pod.containers.push(SIDECAR);
-  return { pod: errors.length ? getPod(index) : pod, errors, assignments };
+function renderPriority(workload, pod) {
+  const key = formatSettingKey("priority", workload);
+  const classes = getScope(workload).priorityClasses;
+  const chosen = classes.find(
+    ([name, value]) => name === pod.priorityClass && value === pod.priority,
+  );
+  const text = state.get(key);
+  const isClassName = classes.some(([name]) => name && name === text);
+  const options = classes.map(
+    (item) =>
+      html`<option value=${item[0] || item[1]} .selected=${item === chosen}>${item[0] || "(none)"}: ${item[1]}</option>`,
+  );
+  return html`<fieldset>
+    <label>PriorityClass
+      <select @change=${bind(key)}>
+        <option disabled .selected=${!chosen}>(not in the cluster)</option>${options}
+      </select>
+    </label>
+    <label>Priority
+      <input spellcheck="false" .value=${text === undefined || isClassName ? String(pod.priority) : text} @input=${bind(key)}>
+    </label>
+  </fieldset>`;
 }
 
-/** @param {number} index */
-export function renderEditor(index) {
-  const workload = data.workloads[index];
-  const original = getPod(index);
-  const { pod, errors, assignments } = applyEdits(index);
-  if (pod.priority !== original.priority) {
-    const peer = data.workloads.find(
-      (other) => other.cluster === workload.cluster && other.pod?.priority === pod.priority,
-    );
-    assignments.push(`priorityClassName=${peer?.pod?.priorityClass ?? "CLASS"}`);
+/**
+ * @param {Scenario} scenario
+ * @param {Block} block The block with the edits, and with the defaults for what they removed.
+ * @param {number} position
+ */
+function renderBlock({ node, isWorstCase, current }, block, position) {
+  const workload = data.workloads[current.workload];
+  const original = listBlocks(/** @type {Pod} */ (workload.pod)).at(position);
+  const fields = RESOURCES.flatMap((resource) =>
+    LISTS.map((list) => {
+      const key = formatFieldKey(workload, block, list, resource);
+      return html`<label>${list}.${resource}
+        <input placeholder=${block[list][resource] ?? "unset"} spellcheck="false"
+          .value=${state.get(key) ?? original?.[list][resource] ?? ""} @input=${bind(key)}>
+      </label>`;
+    }),
+  );
+  const container = current.containers.find(({ name }) => name === block.name);
+  let usage = null;
+  if (container) {
+    const key = formatUsageKey(node, current.key, container.name, isWorstCase);
+    const maximum = Math.max(container.demand, Math.min(container.limit, node.maxUsage));
+    usage = html`<div class="wide">
+      <small>oom_score_adj <span class="score">${container.score}</span></small>
+      ${renderSlider("Memory usage", key, container.demand, maximum)}
+    </div>`;
   }
-  /** @type {(label: string, key: string, initial?: string) => unknown} */
-  const renderField = (label, key, initial = "") =>
-    html`<label>${label}
-      <input placeholder="unset" spellcheck="false" .value=${state.get(key) ?? initial} @input=${bind(key)}>
-    </label>`;
-  const blocks = listBlocks(original).map((block, position) => {
-    const fields = RESOURCES.flatMap((resource) =>
-      LISTS.map((list) =>
-        renderField(
-          `${list}.${resource}`,
-          `edit.${index}.${position}.${list}.${resource}`,
-          block[list][resource],
-        ),
-      ),
-    );
-    return html`<fieldset><legend>${formatBlock(block)}</legend>${fields}</fieldset>`;
-  });
-  return html`${renderField("Priority", `priority.${index}`, String(original.priority))}${blocks}
-    <label class="check">
-      <input type="checkbox" .checked=${state.get(`sidecar.${index}`) === "1"} @change=${bind(`sidecar.${index}`)}>
-      Add a sidecar without resources
-    </label>
-    ${errors.map((error) => html`<p class="notice" role="alert">${error} The edits are not applied.</p>`)}
-    <p class="muted">
-      Edits do not rerun admission, so LimitRanges and quotas are not applied to them. To rerun it
-      with the edited resources and priority:
-    </p>
-    <pre>${formatExplainCommand(workload, assignments)}</pre>`;
+  return html`<fieldset><legend>${formatBlock(block)}</legend>${usage}${original ? fields : ""}</fieldset>`;
 }

@@ -3,7 +3,6 @@
  * cite the Kubernetes source. Quantities are bigint thousandths; usage is a number of bytes.
  */
 
-const PAGE_SIZE = 4096;
 const SYSTEM_CRITICAL_PRIORITY = 2e9;
 const QUANTITY = /^\+?(?=\.?\d)(\d*)\.?(\d*)(?:([KMGTPE])i|([numkMGTPE])|[eE]([+-]?\d\d?))?$/;
 
@@ -15,8 +14,11 @@ const sum = (values) => values.reduce((a, b) => a + b, 0n);
 /** @type {(millis: bigint) => bigint} */
 const toBytes = (millis) => (millis + 999n) / 1000n;
 /** @type {(block: Block | null, list: ResourceList, resource?: Resource) => bigint} */
-const getAmount = (block, list, resource = "memory") =>
+export const getAmount = (block, list, resource = "memory") =>
   parseQuantity(block?.[list][resource] ?? "0") ?? 0n;
+/** @type {(pod: Pod, resource?: Resource) => bigint} */
+const getOverhead = (pod, resource = "memory") =>
+  parseQuantity(pod.overhead[resource] ?? "0") ?? 0n;
 
 /**
  * Parse a non-negative quantity, rounded up to thousandths. Return null if it is invalid.
@@ -70,14 +72,15 @@ export function isCritical(pod) {
 }
 
 /**
- * Return the containers' peak memory request (`AggregateContainerRequests`).
+ * Return the containers' peak request (`AggregateContainerRequests`).
  * @param {Pod} pod
+ * @param {Resource} resource
  */
-function aggregateRequests(pod, sidecarsKeepRunning = true) {
+export function aggregateRequests(pod, resource = "memory", sidecarsKeepRunning = true) {
   let running = 0n;
   let peak = 0n;
   for (const container of pod.containers) {
-    const total = running + getAmount(container, "requests");
+    const total = running + getAmount(container, "requests", resource);
     if (total > peak) peak = total;
     if (container.type === "container" || (container.type === "sidecar" && sidecarsKeepRunning)) {
       running = total;
@@ -87,12 +90,27 @@ function aggregateRequests(pod, sidecarsKeepRunning = true) {
 }
 
 /**
- * Return the container with the smallest memory request that its vertical autoscaler may set.
- * @param {Block} container
+ * Return the thousandths that the scheduler reserves (`PodRequests`).
+ * @param {Pod} pod
+ * @param {Resource} resource
  */
-function applyLeastRequest(container) {
-  const memory = container.leastRequest;
-  return memory ? { ...container, requests: { ...container.requests, memory } } : container;
+export function computeRequest(pod, resource) {
+  const request = pod.podLevel?.requests[resource]
+    ? getAmount(pod.podLevel, "requests", resource)
+    : aggregateRequests(pod, resource);
+  return Number(request + getOverhead(pod, resource));
+}
+
+/**
+ * Return the pod with the smallest memory requests that its vertical autoscaler may set.
+ * @param {Pod} pod
+ */
+function applyLeastRequests(pod) {
+  const containers = pod.containers.map((container) => {
+    const memory = container.leastRequest;
+    return memory ? { ...container, requests: { ...container.requests, memory } } : container;
+  });
+  return { ...pod, containers };
 }
 
 /**
@@ -101,12 +119,11 @@ function applyLeastRequest(container) {
  * @param {NodeProfile} node
  */
 export function computeEvictionRequest(pod, node) {
-  const worstCase = { ...pod, containers: pod.containers.map(applyLeastRequest) };
   const block = node.podLevelResources && node.minor >= 34 ? pod.podLevel : null;
   const request = Object.keys({ ...block?.requests, ...block?.limits }).length
     ? getAmount(block, "requests")
-    : aggregateRequests(worstCase, node.minor >= 34);
-  return request && request + (parseQuantity(pod.overhead) ?? 0n);
+    : aggregateRequests(pod, "memory", node.minor >= 34);
+  return request && request + getOverhead(pod);
 }
 
 /**
@@ -134,8 +151,22 @@ export function computeOomScores(pod, node) {
   });
 }
 
-/** @type {(block: Block | null) => number} */
-const getLimitBytes = (block) => Number(toBytes(getAmount(block, "limits"))) || Infinity;
+/**
+ * Return the containers that run after the pod has started. `limit` is in bytes, or Infinity.
+ * @param {Pod} pod
+ * @param {NodeProfile} node
+ */
+export function listRunningContainers(pod, node) {
+  const scores = computeOomScores(pod, node);
+  const podLimit = getAmount(node.podLevelResources ? pod.podLevel : null, "limits");
+  const containers = pod.containers.map((container, i) => ({
+    name: container.name,
+    score: scores[i],
+    request: Number(toBytes(getAmount(container, "requests"))),
+    limit: Number(toBytes(getAmount(container, "limits") || podLimit)) || Infinity,
+  }));
+  return containers.filter((_, i) => pod.containers[i].type !== "init");
+}
 
 /**
  * Return the bytes that the pod's limits allow, or Infinity.
@@ -150,40 +181,50 @@ export function computeMaxUsage(pod, node) {
   const limit = podLimit && (!total || podLimit < total) ? podLimit : total;
   if (!limit) return Infinity;
   // The kernel rounds a limit down, so a fraction allows no further byte.
-  return Math.max(1, Number((limit + (parseQuantity(pod.overhead) ?? 0n)) / 1000n));
+  return Math.max(1, Number((limit + getOverhead(pod)) / 1000n));
 }
 
 /**
- * Sort pods into eviction order (`rankMemoryPressure`). Ties share a rank. `decidedBy` is the index
- * of the sort key that puts a pod before the next one, or -1 for a tie or the last pod.
- * Pods that each fill the node tie within a priority, and are listed as in `qoslint rank`.
- * @template {RunningPod & {fillsNode?: boolean, isJob?: boolean}} T
+ * Return the index of the first sort key in which two pods differ, or -1 if they tie.
+ * @type {(a: {keys: bigint[]}, b: {keys: bigint[]}) => number}
+ */
+export const findDecidingKey = (a, b) => a.keys.findIndex((key, i) => key !== b.keys[i]);
+
+/**
+ * List tied pods as `qoslint rank` does (`get_tie_order`).
+ * @type {(a: RunningPod & {request: number}, b: RunningPod & {request: number}) => number}
+ */
+function compareTied(a, b) {
+  const [first, second] = [a, b].map((row) => (row.measured ? 0 : row.request));
+  return (
+    Number(a.isJob) - Number(b.isJob) ||
+    Number(first > 0) - Number(second > 0) ||
+    second - first ||
+    Number(b.isStateful) - Number(a.isStateful)
+  );
+}
+
+/**
+ * Sort pods into eviction order (`rankMemoryPressure`). Ties share a rank, and pods that each fill
+ * the node tie within a priority.
+ * @template {RunningPod} T
  * @param {T[]} pods
  * @param {NodeProfile} node
  */
 export function rankForEviction(pods, node) {
   const rows = pods.map((entry) => {
-    const request = computeEvictionRequest(entry.pod, node);
+    const request = computeEvictionRequest(applyLeastRequests(entry.pod), node);
     const overage = BigInt(entry.usage) * 1000n - request;
-    const growth = entry.fillsNode ? overage + request : overage;
+    const growth = entry.fillsNode && overage > 0n ? overage + request : overage;
     const keys = [overage > 0n ? 0n : 1n, BigInt(entry.pod.priority), -growth];
-    return { ...entry, request: Number(request) / 1000, keys, rank: 1, decidedBy: -1 };
+    return { ...entry, request: Number(request) / 1000, keys, rank: 1 };
   });
-  /** @type {(a: bigint[], b: bigint[]) => number} */
-  const findDifference = (a, b) => a.findIndex((key, i) => key !== b[i]);
   rows.sort((a, b) => {
-    const i = findDifference(a.keys, b.keys);
-    if (i >= 0) return Number(a.keys[i] - b.keys[i]);
-    if (!a.fillsNode || !b.fillsNode) return 0;
-    return (
-      Number(a.isJob) - Number(b.isJob) ||
-      Number(a.request > 0) - Number(b.request > 0) ||
-      b.request - a.request
-    );
+    const i = findDecidingKey(a, b);
+    return i < 0 ? compareTied(a, b) : Number(a.keys[i] - b.keys[i]);
   });
   rows.slice(1).forEach((row, i) => {
-    rows[i].decidedBy = findDifference(rows[i].keys, row.keys);
-    row.rank = rows[i].decidedBy < 0 ? rows[i].rank : i + 2;
+    row.rank = findDecidingKey(rows[i], row) < 0 ? rows[i].rank : i + 2;
   });
   return rows;
 }
@@ -208,27 +249,4 @@ export function selectEvictions(ranked, node, daemons) {
     used -= entry.usage;
   }
   return { evicted, met, isResolved: isResolved() };
-}
-
-/**
- * Sort running containers by the kernel's `oom_badness`, highest first. Each is assumed to be one
- * process that uses a share of the pod's memory in proportion to its request, up to its limit.
- * @template {RunningPod} T
- * @param {T[]} pods
- * @param {NodeProfile} node
- */
-export function rankForOomKill(pods, node) {
-  const thousandth = Math.floor(node.memory / PAGE_SIZE / 1000);
-  /** @param {Block} block */
-  const getWeight = (block) => (block.type === "init" ? 0n : getAmount(block, "requests") || 1n);
-  const rows = pods.flatMap((entry) => {
-    const scores = computeOomScores(entry.pod, node);
-    const total = sum(entry.pod.containers.map(getWeight));
-    return entry.pod.containers.map((container, i) => {
-      const share = Number((BigInt(entry.usage) * getWeight(container)) / total);
-      const pages = Math.floor(Math.min(share, getLimitBytes(container)) / PAGE_SIZE);
-      return { entry, container, score: scores[i], badness: pages + scores[i] * thousandth };
-    });
-  });
-  return rows.filter((row) => row.container.type !== "init").sort((a, b) => b.badness - a.badness);
 }

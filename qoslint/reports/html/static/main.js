@@ -3,7 +3,7 @@
 import { html, render } from "lit-html";
 import { renderExplorer } from "qoslint/explorer";
 import { renderOverview } from "qoslint/overview";
-import { data, getCluster, isLinkInvalid, loadState, reset, state, update } from "qoslint/state";
+import { data, getCluster, linkProblem, loadState, state, update } from "qoslint/state";
 import { formatCount, hasClusters, isError, selectFindings } from "qoslint/widgets";
 
 const VIEWS = { overview: "Overview", nodes: "Node explorer" };
@@ -19,7 +19,8 @@ const CLUSTER_LABELS = data.clusters.map((name) => {
 
 function renderClusterSelector() {
   /** @param {{target: HTMLSelectElement}} event */
-  const select = ({ target }) => reset({ cluster: target.selectedIndex });
+  const select = ({ target }) =>
+    update({ cluster: data.clusters[target.selectedIndex], node: null, pod: null, workload: null });
   const options = data.clusters.map(
     (name, i) => html`<option .selected=${name === getCluster()}>${CLUSTER_LABELS[i]}</option>`,
   );
@@ -32,13 +33,11 @@ function renderPage() {
     ([view, title]) =>
       html`<button aria-current=${view === current} @click=${() => update({ view })}>${title}</button>`,
   );
-  const warning = html`<p class="notice" role="alert">
-    The link is damaged or belongs to another report. Showing the initial state.
-  </p>`;
+  const warning = linkProblem ? html`<p class="notice" role="alert">${linkProblem}</p>` : "";
   render(
     html`<header><h1>qoslint <span class="muted">${data.title}</span></h1>
         ${hasClusters ? renderClusterSelector() : ""}<nav>${tabs}</nav></header>
-      <main>${isLinkInvalid ? warning : ""}${current === "nodes" ? renderExplorer() : renderOverview()}</main>`,
+      <main>${warning}${current === "nodes" ? renderExplorer() : renderOverview()}</main>`,
     document.body,
   );
 }

@@ -3,6 +3,7 @@
 import { html } from "lit-html";
 import { renderGroupBadge, renderGroups } from "qoslint/groups";
 import { classifyResource, getQosBlocks, RESOURCES } from "qoslint/kubelet";
+import { formatWorkloadKey } from "qoslint/links";
 import { bind, data, getCluster, isListed, state, update } from "qoslint/state";
 import {
   formatBlock,
@@ -13,6 +14,8 @@ import {
   isError,
   paginate,
   renderBadge,
+  renderOversized,
+  renderProse,
   renderSegment,
   renderSource,
   selectFindings,
@@ -36,7 +39,7 @@ export function renderOverview() {
   const findings = selectFindings(cluster);
   const errors = findings.filter(isError);
   const others = findings.filter((finding) => !isError(finding));
-  const pods = html`${renderGroups(workloads)}
+  const pods = html`${renderOversized(workloads)}${renderGroups(workloads)}
     <div class="columns">${renderNamespaces(workloads)}${renderNodeTotals(cluster)}</div>
     ${renderWorkloads(cluster)}`;
   const empty = html`<p class="notice">
@@ -123,13 +126,13 @@ function renderWorkloads(cluster) {
   const search = state.get("search") ?? "";
   const sort = Number(state.get("sort") ?? 0); // The column number, negative if descending.
   const words = search.toLowerCase().split(/[\s/]+/);
-  const matches = [...data.workloads.entries()].filter(([, workload]) => {
+  const matches = data.workloads.filter((workload) => {
     const text = COLUMNS.map(([, getValue]) => getValue(workload)).join(" ");
     return isListed(workload, cluster) && words.every((word) => text.toLowerCase().includes(word));
   });
   const getKey = COLUMNS[Math.abs(sort) - 1]?.[1];
   if (getKey) {
-    matches.sort(([, a], [, b]) => Math.sign(sort) * compare(getKey(a), getKey(b)));
+    matches.sort((a, b) => Math.sign(sort) * compare(getKey(a), getKey(b)));
   }
   const headers = COLUMNS.map(([title], i) => {
     const order = Math.abs(sort) !== i + 1 ? "none" : sort > 0 ? "ascending" : "descending";
@@ -170,13 +173,14 @@ function compare(a, b) {
   return b === null || (a !== null && a > b) ? 1 : -1;
 }
 
-/** @param {[number, Workload]} entry */
-function renderWorkload([index, workload]) {
-  const isOpen = state.get("workload") === String(index);
-  const toggle = () => update({ workload: isOpen ? null : index });
+/** @param {Workload} workload */
+function renderWorkload(workload) {
+  const key = formatWorkloadKey(workload);
+  const isOpen = state.get("workload") === key;
+  const toggle = () => update({ workload: isOpen ? null : key });
   const blocks = workload.pod ? getQosBlocks(workload.pod) : [];
   const derivation = html`<tr class="selected"><td id="derivation" colspan=${COLUMNS.length}>
-    <p>${workload.status}: ${workload.reason}</p>
+    <p>${workload.status}: ${renderProse(workload.reason)}</p>
     <div class="blocks">${blocks.map((block) => renderBlock(block, workload))}</div>
   </td></tr>`;
   return html`<tr class=${isOpen ? "selected" : ""}>
@@ -214,7 +218,7 @@ function renderBlock(block, workload) {
 }
 
 function renderUnchecked() {
-  const items = data.unchecked.map((line) => html`<li>${line}</li>`);
+  const items = data.unchecked.map((line) => html`<li>${renderProse(line)}</li>`);
   return items.length
     ? html`<section><h2>Not checked${hasClusters ? " (all clusters)" : ""}</h2><ul>${items}</ul></section>`
     : "";
@@ -231,9 +235,9 @@ function renderFindings(id, noun, all, pageSize) {
   const { visible, more } = paginate(id, all, pageSize);
   const findings = visible.map(
     (finding) => html`<article>
-      <p>${renderBadge(finding.severity)} <b>${finding.rule}</b> ${finding.message}</p>
+      <p>${renderBadge(finding.severity)} <b>${finding.rule}</b> ${renderProse(finding.message)}</p>
       <pre><small>${finding.location}</small>${finding.excerpt}</pre>
-      <p class="muted">${finding.help}</p>
+      <p class="muted">${renderProse(finding.help)}</p>
     </article>`,
   );
   return html`<section id=${id}>

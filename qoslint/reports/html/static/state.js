@@ -1,32 +1,49 @@
 /** The report data, and the user's choices, which are stored in the URL fragment. */
 
+import { formatLink, parseLink } from "qoslint/links";
+
+const SAVE_DELAY_MS = 150;
+
 /** @type {ReportData} */
 export const data = JSON.parse(document.getElementById("data")?.textContent ?? "");
 
 /** @type {Map<string, string>} */
 export const state = new Map();
 
-export let isLinkInvalid = false;
-
-const VALID_ENTRY =
-  /^(view=(overview|nodes)|(cluster|node|workload|pod|daemons|usage\.\d+|rows\.\w+)=\d{1,15}|(worst|(on|sidecar)\.\d+)=[01]|sort=-?\d|(search|filter|priority\.\d+|edit\.\d+\.\d+\.\w+\.\w+)=.*)$/;
+/** What is wrong with the link that opened the page, or "". */
+export let linkProblem = "";
 
 let saveTimer = 0;
+/** The key of the slider or text field that made the latest history entry, or "". */
+let continuedKey = "";
 
-/** Replace the state with that of the URL. An invalid fragment gives the initial state. */
+/** Replace the state with that of the URL. */
 export function loadState() {
-  const parameters = new URLSearchParams(location.hash.slice(1));
-  isLinkInvalid =
-    [...parameters].some((entry) => !VALID_ENTRY.test(entry.join("="))) ||
-    (parameters.has("cluster") && !data.clusters[Number(parameters.get("cluster"))]) ||
-    (parameters.has("node") && !data.nodes[Number(parameters.get("node"))]);
+  const { entries, problem } = parseLink(location.hash.slice(1), data);
+  clearTimeout(saveTimer);
+  continuedKey = "";
+  linkProblem = problem;
   state.clear();
-  for (const [key, value] of isLinkInvalid ? [] : parameters) state.set(key, value);
+  for (const [key, value] of entries) state.set(key, value);
 }
 
-/** Return the name of the cluster that the page shows: by default, the largest. */
+/** Return the name of the cluster that the page shows. */
 export function getCluster() {
-  return data.clusters[Number(state.get("cluster") ?? 0)];
+  return state.get("cluster") ?? data.clusters[0];
+}
+
+/** Return the node profiles of the cluster that the page shows. */
+export function listNodes() {
+  return data.nodes.filter(({ cluster }) => cluster === getCluster());
+}
+
+/**
+ * Return the node that the explorer shows: by default, the one with the most pods.
+ * @returns {NodeProfile | undefined}
+ */
+export function getNode() {
+  const nodes = listNodes().sort((a, b) => b.members.length - a.members.length);
+  return nodes.find(({ name }) => name === state.get("node")) ?? nodes[0];
 }
 
 /**
@@ -39,32 +56,45 @@ export function isListed(workload, cluster) {
   return workload.isListed && !workload.isCopy && workload.cluster === cluster;
 }
 
-/**
- * Forget all choices except for the view and the cluster, then apply `changes`.
- * @param {Record<string, string | number>} changes
- */
-export function reset(changes) {
-  const kept = { view: state.get("view") ?? null, cluster: state.get("cluster") ?? null };
-  state.clear();
-  update({ ...kept, ...changes });
+/** Forget all choices except for the view, the cluster and the node. */
+export function reset() {
+  const keys = [...state.keys()].filter((key) => !["view", "cluster", "node"].includes(key));
+  update(Object.fromEntries(keys.map((key) => [key, null])));
 }
 
 /**
- * Apply changes and render the page. A null value removes the key.
+ * Apply changes, render the page and add a history entry. A null value removes the key.
  * @param {Record<string, string | number | null>} changes
+ * @param {string} inputKey Consecutive changes with this key share one history entry.
  */
-export function update(changes) {
+export function update(changes, inputKey = "") {
+  const previous = formatLink(state);
   for (const [key, value] of Object.entries(changes)) {
     if (value === null) state.delete(key);
     else state.set(key, String(value));
   }
-  isLinkInvalid = false;
-  // Browsers limit the rate of history updates, which a slider would exceed.
-  clearTimeout(saveTimer);
-  saveTimer = setTimeout(() => {
-    history.replaceState(null, "", `#${new URLSearchParams([...state])}`);
-  }, 150);
+  // A later report can have other defaults, so the link names them.
+  const node = getNode();
+  if (data.clusters.length) state.set("cluster", getCluster());
+  if (node && state.get("view") === "nodes") state.set("node", node.name);
+  linkProblem = "";
   dispatchEvent(new Event("statechange"));
+  saveState(previous, inputKey);
+}
+
+/** @type {(previous: string, inputKey: string) => void} */
+function saveState(previous, inputKey) {
+  const link = formatLink(state);
+  if (link === previous) return;
+  clearTimeout(saveTimer);
+  if (inputKey && inputKey === continuedKey) {
+    // Browsers limit the rate of history updates, which a slider would exceed.
+    saveTimer = setTimeout(() => history.replaceState(null, "", link), SAVE_DELAY_MS);
+    return;
+  }
+  if (continuedKey) history.replaceState(null, "", previous);
+  history.pushState(null, "", link);
+  continuedKey = inputKey;
 }
 
 /**
@@ -73,5 +103,7 @@ export function update(changes) {
  */
 export function bind(key) {
   return (/** @type {{target: HTMLInputElement}} */ { target }) =>
-    update({ [key]: target.type === "checkbox" ? Number(target.checked) : target.value });
+    target.type === "checkbox"
+      ? update({ [key]: Number(target.checked) })
+      : update({ [key]: target.value }, key);
 }

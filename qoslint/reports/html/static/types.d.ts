@@ -1,4 +1,4 @@
-// The embedded report data. qoslint/reports/html/document.py documents the fields.
+// The embedded report data. The modules in qoslint/reports/html document the fields.
 
 type Resource = "cpu" | "memory";
 type ResourceList = "requests" | "limits";
@@ -13,7 +13,7 @@ interface Block extends Record<ResourceList, Record<string, string>> {
 interface Pod {
   containers: Block[];
   podLevel: Block | null;
-  overhead: string;
+  overhead: Record<string, string>;
   priority: number;
   priorityClass: string;
   static: boolean;
@@ -29,18 +29,34 @@ interface Eviction {
   concerns: string[];
 }
 
+interface Admission {
+  scope: number;
+  policies: string[];
+  hasPriorityField: boolean;
+  hasUnknownContainers: boolean;
+}
+
+interface Scope {
+  priorityClasses: [name: string, value: number][];
+  defaults: Record<ResourceList, Record<string, string>>;
+  constraints: string[];
+}
+
 interface Workload {
   cluster: string;
   namespace: string;
   kind: string;
   name: string;
   isListed: boolean;
+  isContext: boolean;
   isCopy: boolean;
   source: string;
   status: string;
   reason: string;
   priority: number | null;
   pod: Pod | null;
+  admission: Admission | null;
+  oversize: string;
   eviction: Eviction | null;
   usage: Record<string, Record<Resource, string | null> & { oomKilled: boolean }>;
 }
@@ -52,14 +68,40 @@ interface Threshold {
   minReclaim: number;
 }
 
+interface Member {
+  workload: number;
+  replica: number;
+  replicas: number;
+  isSelected: boolean;
+  isStatic: boolean;
+  isJob: boolean;
+  isStateful: boolean;
+  requests: Record<string, number>;
+  measured: {
+    total: number;
+    containers: number[];
+    overhead: number;
+    weights: number[] | null;
+  } | null;
+}
+
 interface NodeProfile {
   name: string;
   cluster: string;
+  option: string | null;
   isGeneric: boolean;
+  isOnlyNode: boolean;
+  isObserved: boolean;
   minor: number;
   podLevelResources: boolean;
   memory: number;
+  capacity: number;
+  maxUsage: number;
+  allocatable: Record<string, number>;
+  maxAllocatable: Record<string, number>;
   daemons: number;
+  minPlausibleRequest: number;
+  unrequestedUsage: number;
   thresholds: Threshold[];
   totals: {
     resource: Resource;
@@ -68,7 +110,8 @@ interface NodeProfile {
     limits: number;
     unlimited: number;
   }[];
-  members: [workload: number, usage: number, isSelected: boolean][];
+  members: Member[];
+  stopped: number[];
   assumptions: string[];
 }
 
@@ -82,19 +125,48 @@ interface Finding {
   excerpt: string;
 }
 
+interface Arguments {
+  paths: string[];
+  projectPaths: string[] | null;
+  options: string[];
+  usage: string[];
+  nodes: string[];
+  nodeFiles: [name: string, file: string][];
+  omitted: string[];
+  hasSnapshot: boolean;
+}
+
 interface ReportData {
   title: string;
-  arguments: string;
+  arguments: Arguments;
   clusters: string[];
   clusterLabels: Record<string, string>;
   namedClusters: string[];
   workloads: Workload[];
+  scopes: Scope[];
   nodes: NodeProfile[];
   findings: Finding[];
   unchecked: string[];
 }
 
-interface RunningPod {
-  pod: Pod;
+// What the page computes from that data. Memory is in bytes.
+
+interface RunningContainer {
+  name: string;
+  score: number;
+  limit: number;
   usage: number;
+  /** What it would use without a limit. */
+  demand: number;
+}
+
+interface RunningPod extends Member {
+  key: string;
+  name: string;
+  pod: Pod;
+  isEdited: boolean;
+  usage: number;
+  containers: RunningContainer[];
+  /** Whether only the size of the node bounds its usage in the worst case. */
+  fillsNode: boolean;
 }

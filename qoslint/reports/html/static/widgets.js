@@ -1,7 +1,7 @@
 /** Formatting and small templates that both views use. */
 
 import { html } from "lit-html";
-import { data, state, update } from "qoslint/state";
+import { bind, data, state, update } from "qoslint/state";
 
 export const MIB = 2 ** 20;
 export const hasClusters = data.clusters.length > 1;
@@ -12,6 +12,10 @@ export function formatBytes(bytes) {
   if (size >= 1024 * MIB) return `${Number((bytes / 1024 / MIB).toFixed(2))}Gi`;
   return size >= MIB ? `${Math.round(bytes / MIB)}Mi` : `${Math.round(bytes)}${size ? "B" : ""}`;
 }
+
+/** @type {(resource: string, millis: number) => string} */
+export const formatAmount = (resource, millis) =>
+  /memory|storage|hugepages/.test(resource) ? formatBytes(millis / 1000) : String(millis / 1000);
 
 /** @type {(count: number, noun: string) => string} */
 export const formatCount = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
@@ -38,23 +42,36 @@ export const isError = (finding) => finding.severity === "error";
 export const formatBlock = ({ name, type }) =>
   type === "pod" ? "Pod-level resources" : type === "container" ? name : `${name} (${type})`;
 
-/** @type {(word: string) => string} */
-const quoteForShell = (word) =>
-  /^[\w./:=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+/** @type {(items: string[]) => string} */
+export const joinWithAnd = (items) => new Intl.ListFormat("en-GB").format(items);
 
 /**
- * @param {Workload} workload
- * @param {string[]} assignments Values for `--what-if`.
+ * Render a message, in which backticks enclose code.
+ * @param {string} text
  */
-export function formatExplainCommand(workload, assignments = []) {
-  const { cluster, namespace, kind, name } = workload;
-  const words = [
-    `${namespace}/${kind}/${name}`,
-    ...(hasClusters && data.namedClusters.includes(cluster) ? ["--cluster", cluster] : []),
-    ...assignments.flatMap((assignment) => ["--what-if", assignment]),
-  ];
-  const command = `qoslint explain ${words.map(quoteForShell).join(" ")}`;
-  return workload.isListed ? `${command} ${data.arguments}` : command;
+export const renderProse = (text) =>
+  text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
+
+/** @type {(label: string, key: string, bytes: number, maximum: number) => unknown} */
+export const renderSlider = (label, key, bytes, maximum) =>
+  html`<label>${label}: <b>${formatBytes(bytes)}</b>
+    <input type="range" max=${Math.floor(maximum / MIB)} .value=${String(Math.round(bytes / MIB))}
+      aria-valuetext=${formatBytes(bytes)} @input=${bind(key)}>
+  </label>`;
+
+/**
+ * Render a button that opens a pod in the editor.
+ * @param {RunningPod} pod
+ */
+export function renderPodLink({ key, name }) {
+  const open = () => {
+    update({ pod: key });
+    const heading = /** @type {HTMLElement} */ (document.querySelector("#editor h2"));
+    heading.focus({ preventScroll: true });
+    document.getElementById("editor")?.scrollIntoView({ block: "nearest" });
+    heading.scrollIntoView({ block: "nearest" });
+  };
+  return html`<button class="link" @click=${open}>${name}</button>`;
 }
 
 /** @param {string} status A QoS class, pod status or severity. */
@@ -90,4 +107,19 @@ export function paginate(name, items, size) {
  */
 export function renderSource({ source }) {
   return source ? html` <small class="muted">as in ${source}</small>` : "";
+}
+
+/**
+ * Name the workloads that no node profile has room for.
+ * @param {Workload[]} workloads
+ */
+export function renderOversized(workloads) {
+  const oversized = workloads.filter(({ oversize }) => oversize);
+  if (!oversized.length) return "";
+  const { visible, more } = paginate("oversized", oversized, 3);
+  const lines = visible.map(
+    ({ namespace, name, oversize }) =>
+      html`<p>${namespace}/${name} cannot run and is not ranked, because ${oversize}.</p>`,
+  );
+  return html`<div class="notice">${lines}${more}</div>`;
 }

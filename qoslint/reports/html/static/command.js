@@ -1,0 +1,39 @@
+/** `qoslint explain` commands that read the same input as the report. */
+
+import { html } from "lit-html";
+import { formatWorkloadKey } from "qoslint/links";
+import { data } from "qoslint/state";
+import { hasClusters, renderProse } from "qoslint/widgets";
+
+/** @type {(word: string) => string} */
+const quoteForShell = (word) =>
+  /^[\w./:=,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+/**
+ * Return the paths under which a command finds a workload, or null if there are none.
+ * @param {Workload} workload
+ */
+export function findPaths({ isListed, isContext }) {
+  if (isListed) return data.arguments.paths;
+  return isContext ? null : data.arguments.projectPaths;
+}
+
+/**
+ * Render a command, and what the user has to add to it.
+ * @param {Workload} workload
+ * @param {string[]} options
+ */
+export function renderCommand(workload, options) {
+  const { cluster } = workload;
+  const paths = findPaths(workload) ?? [];
+  const words = [formatWorkloadKey(workload), ...paths, ...data.arguments.options];
+  if (hasClusters && data.namedClusters.includes(cluster)) words.push("--cluster", cluster);
+  words.push(...options);
+  const notes = data.arguments.omitted.map(
+    (flag) =>
+      `Add the \`${flag}\` options that the report was written with. The page omits their values, which may be private.`,
+  );
+  if (paths.includes("-")) notes.push("Pipe in the manifests that the report was written from.");
+  return html`<pre class="command">qoslint explain ${words.map(quoteForShell).join(" ")}</pre>
+    ${notes.map((note) => html`<p class="notice">${renderProse(note)}</p>`)}`;
+}

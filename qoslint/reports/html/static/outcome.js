@@ -1,0 +1,96 @@
+/** The sentences that say what happens on the node. */
+
+import { html } from "lit-html";
+import { findExcesses, findOversize } from "qoslint/scenario";
+import { formatAmount, formatBytes } from "qoslint/widgets";
+
+/** @import { Scenario } from "qoslint/scenario" */
+
+const MAX_NAMED_EVICTIONS = 4;
+const MAX_PROBLEMS = 4;
+
+/** @param {ReturnType<typeof findExcesses>[number]} excess */
+const describeExcess = ({ resource, requested, available }) =>
+  `${resource} ${formatAmount(resource, requested)}, but only ${formatAmount(resource, available)} is allocatable`;
+
+/**
+ * Say why a pod cannot run, or which of its limits is below its usage.
+ * @param {Scenario["current"]} pod
+ * @param {NodeProfile} node
+ */
+export function listPodProblems(pod, node) {
+  const [excess] = findOversize(pod, node);
+  if (excess) {
+    return [`${pod.name} does not fit on this node: it requests ${describeExcess(excess)}.`];
+  }
+  return pod.overLimit.map(({ name, demand, limit }) => {
+    const subject = name ? `The container ${name} of ${pod.name}` : pod.name;
+    return `${subject} is OOM-killed at its limit of ${formatBytes(limit)}, because it needs ${formatBytes(demand)}.`;
+  });
+}
+
+/** @param {Scenario} scenario */
+function listProblems({ node, members, onNode }) {
+  const selected = members.filter(({ isOn }) => isOn);
+  const problems = selected.flatMap((pod) => listPodProblems(pod, node));
+  const rest = problems.splice(MAX_PROBLEMS);
+  if (rest.length) problems.push(`Other pods have ${rest.length} more such problems.`);
+  const excesses = findExcesses(onNode, node.allocatable).map(describeExcess);
+  if (excesses.length) {
+    problems.push(`These pods do not fit on one node: they request ${excesses.join(", and ")}.`);
+  }
+  return problems;
+}
+
+/** @param {Scenario} scenario */
+function describeEvictions({ node, isWorstCase, onNode, used, evicted, met, isResolved }) {
+  const names = evicted.slice(0, MAX_NAMED_EVICTIONS).map(({ name }) => name);
+  if (evicted.length > names.length) names.push(`${evicted.length - names.length} more`);
+  const details = [];
+  const ranks = Map.groupBy(onNode, ({ rank }) => rank);
+  if (evicted.some(({ rank }) => ranks.get(rank)?.length !== 1)) {
+    details.push("Some of these pods are tied, so this is one possible order.");
+  }
+  if (!met.length) {
+    const more = isWorstCase ? "" : " or a container, or try the worst case";
+    details.push(`Raise the usage of the daemons${more}.`);
+  }
+  if (!isResolved) details.push("Eviction cannot relieve the pressure.");
+  if (onNode.some(({ fillsNode }) => fillsNode)) {
+    details.push(
+      "The pods cannot all peak at once, so those that can fill the node tie: whichever grows most goes first.",
+    );
+  } else if (used > node.capacity) {
+    details.push("If usage grows faster than the kubelet evicts, the OOM killer acts first.");
+  }
+  return {
+    headline: names.length ? `The kubelet evicts ${names.join(", then ")}.` : "No pod is evicted.",
+    details,
+    isBad: met.length > 0,
+  };
+}
+
+/** @param {Scenario} scenario */
+function describeOomKill({ node, used, daemons, oomOrder: [first] }) {
+  const isFull = used > node.capacity || used - daemons >= node.maxUsage;
+  return {
+    headline: isFull
+      ? `The kernel kills the container ${first.container.name} of ${first.entry.name} first.`
+      : "The node has enough memory.",
+    details: ["It has no memory threshold, so the kubelet never evicts."],
+    isBad: isFull,
+  };
+}
+
+/** @param {Scenario} scenario */
+export function renderOutcome(scenario) {
+  const problems = listProblems(scenario);
+  const isLeftToKernel = !scenario.node.thresholds.length && scenario.oomOrder.length > 0;
+  const { headline, details, isBad } = (isLeftToKernel ? describeOomKill : describeEvictions)(
+    scenario,
+  );
+  return html`<div class="outcome ${isBad || problems.length ? "error" : "Guaranteed"}" role="status">
+    ${problems.map((problem) => html`<div><b>${problem}</b></div>`)}
+    <b>${headline}</b> ${details.join(" ")}
+  </div>`;
+}

@@ -20,15 +20,20 @@ def browser():
 
 @pytest.fixture
 def open_report(browser, tmp_path):
-    """Return a function that opens a report. A console message or a request fails the test."""
+    """Return a function that opens the report of a path or a project.
+
+    A console message or a request fails the test.
+    """
     page, problems, file = browser.new_page(), [], tmp_path / "report.html"
     page.set_default_timeout(10_000)
     page.on("console", lambda message: problems.append(message.text))
     page.on("pageerror", lambda error: problems.append(error.message))
     page.on("request", lambda request: problems.append(request.url))
 
-    def open_page(path, fragment="", usage=(), **options):
-        file.write_text(qoslint.load(path, usage=usage, **options).report().document, "utf-8")
+    def open_page(source, fragment="", usage=(), **options):
+        is_loaded = isinstance(source, qoslint.Project)
+        project = source if is_loaded else qoslint.load(source, usage=usage, **options)
+        file.write_text(project.report().document, "utf-8")
         page.goto("about:blank")
         page.goto(f"{file.as_uri()}#{fragment}")
         return page

@@ -82,7 +82,7 @@ def test_measurement_above_the_written_limit_is_reported(open_report, repository
 
 def test_pod_that_does_not_fit_leaves_both_orders(pressure):
     get_field(pressure, "requests.memory").fill("100Gi")
-    assert "it requests memory 100Gi, but only 6Gi is allocatable" in get_outcome(pressure)
+    assert "its requests exceed the allocatable memory (100Gi of 6Gi)" in get_outcome(pressure)
     assert "batch-import" not in pressure.inner_text("#ranking") + pressure.inner_text("#oom")
 
 
@@ -92,7 +92,7 @@ def test_selection_that_does_not_fit(open_report, repository):
     assert page.locator("#off-node .link").all_inner_texts() == ["default/c"]
     assert page.inner_text("#members .checks").split()[0] == "default/c"
     page.get_by_role("button", name="Select all").click()
-    assert "do not fit on one node: they request memory 9Gi" in get_outcome(page)
+    assert "their requests exceed the allocatable memory (9Gi of 7.9Gi)" in get_outcome(page)
 
 
 def test_kernel_acts_on_a_node_without_a_threshold(open_report, repository):
@@ -125,7 +125,7 @@ def test_link_follows_the_names_into_a_later_report(open_report, repository):
 
     repository.write({"db.json": FILES["db.json"].replace("metrics", "exporter")})
     page = open_report(root, fragment)
-    assert "shop/Deployment/db metrics limits.memory" in page.get_by_role("alert").inner_text()
+    assert "shop/Deployment/db, metrics, limits.memory" in page.get_by_role("alert").inner_text()
     assert page.locator(".edited").count() == 0
 
 

@@ -34,6 +34,8 @@ export function renderCommand(workload, options) {
       `Add the \`${flag}\` options that the report was written with. The page omits their values, which may be private.`,
   );
   if (paths.includes("-")) notes.push("Pipe in the manifests that the report was written from.");
-  return html`<pre class="command">qoslint explain ${words.map(quoteForShell).join(" ")}</pre>
+  // Each word is a box, so that no line ends at the hyphens of an option.
+  const boxes = words.map((word) => html` <span>${quoteForShell(word)}</span>`);
+  return html`<pre class="command">qoslint explain${boxes}</pre>
     ${notes.map((note) => html`<p class="notice">${renderProse(note)}</p>`)}`;
 }

@@ -123,7 +123,8 @@ export function parseLink(fragment, data) {
       missing.add(`the ${key} ${value}`);
       entries.delete(key);
     } else if (key.includes(" ") && !editKeys.has(key)) {
-      missing.add(`a change to ${key.split(" ").slice(1).join(" ")}`);
+      const [, , ...names] = key.split(" ");
+      missing.add(`the change to ${names.join(", ")}`);
       entries.delete(key);
     }
   }

@@ -72,13 +72,17 @@ function renderOffNode({ ranking }) {
   </p>`;
 }
 
+/** @type {(pod: RunningPod, container: RunningContainer) => string} */
+const describeUsage = ({ fillsNode }, { limit, usage }) =>
+  fillsNode && limit === Infinity ? "no limit" : `${formatBytes(usage)} used`;
+
 /** @param {Scenario} scenario */
 export function renderOomOrder({ oomOrder, current }) {
   const { visible, more } = paginate("oom", oomOrder, PAGE_SIZE);
   const rows = visible.map(
     ({ entry, container }, i) => html`<tr class=${entry.key === current.key ? "selected" : ""}>
       <td>${i + 1}</td>
-      <td class="name">${renderPodLink(entry)}<small>${container.name}, ${formatBytes(container.usage)} used</small></td>
+      <td class="name">${renderPodLink(entry)}<small>${container.name}, ${describeUsage(entry, container)}</small></td>
       <td>${container.score}</td>
     </tr>`,
   );

@@ -2,16 +2,21 @@
 
 import { html } from "lit-html";
 import { findExcesses, findOversize } from "qoslint/scenario";
-import { formatAmount, formatBytes } from "qoslint/widgets";
+import { formatAmount, formatBytes, joinWithAnd } from "qoslint/widgets";
 
 /** @import { Scenario } from "qoslint/scenario" */
 
 const MAX_NAMED_EVICTIONS = 4;
 const MAX_PROBLEMS = 4;
 
-/** @param {ReturnType<typeof findExcesses>[number]} excess */
-const describeExcess = ({ resource, requested, available }) =>
-  `${resource} ${formatAmount(resource, requested)}, but only ${formatAmount(resource, available)} is allocatable`;
+/** @param {ReturnType<typeof findExcesses>} excesses */
+function describeExcesses(excesses) {
+  const amounts = excesses.map(
+    ({ resource, requested, available }) =>
+      `${resource} (${formatAmount(resource, requested)} of ${formatAmount(resource, available)})`,
+  );
+  return `requests exceed the allocatable ${joinWithAnd(amounts)}`;
+}
 
 /**
  * Say why a pod cannot run, or which of its limits is below its usage.
@@ -19,9 +24,9 @@ const describeExcess = ({ resource, requested, available }) =>
  * @param {NodeProfile} node
  */
 export function listPodProblems(pod, node) {
-  const [excess] = findOversize(pod, node);
-  if (excess) {
-    return [`${pod.name} does not fit on this node: it requests ${describeExcess(excess)}.`];
+  const excesses = findOversize(pod, node);
+  if (excesses.length) {
+    return [`${pod.name} does not fit on this node: its ${describeExcesses(excesses)}.`];
   }
   return pod.overLimit.map(({ name, demand, limit }) => {
     const subject = name ? `The container ${name} of ${pod.name}` : pod.name;
@@ -35,9 +40,9 @@ function listProblems({ node, members, onNode }) {
   const problems = selected.flatMap((pod) => listPodProblems(pod, node));
   const rest = problems.splice(MAX_PROBLEMS);
   if (rest.length) problems.push(`Other pods have ${rest.length} more such problems.`);
-  const excesses = findExcesses(onNode, node.allocatable).map(describeExcess);
+  const excesses = findExcesses(onNode, node.allocatable);
   if (excesses.length) {
-    problems.push(`These pods do not fit on one node: they request ${excesses.join(", and ")}.`);
+    problems.push(`These pods do not fit on one node: their ${describeExcesses(excesses)}.`);
   }
   return problems;
 }
@@ -91,6 +96,6 @@ export function renderOutcome(scenario) {
   );
   return html`<div class="outcome ${isBad || problems.length ? "error" : "Guaranteed"}" role="status">
     ${problems.map((problem) => html`<div><b>${problem}</b></div>`)}
-    <b>${headline}</b> ${details.join(" ")}
+    <b>${headline}</b> ${isBad || !problems.length ? details.join(" ") : ""}
   </div>`;
 }

@@ -11,7 +11,13 @@ import {
   rankForEviction,
   selectEvictions,
 } from "qoslint/kubelet";
-import { formatDaemonsKey, formatPodKey, formatSelectionKey, formatUsageKey } from "qoslint/links";
+import {
+  formatDaemonsKey,
+  formatPodKey,
+  formatSelectionKey,
+  formatUsageKey,
+  formatWorkloadKey,
+} from "qoslint/links";
 import { data, state } from "qoslint/state";
 import { MIB } from "qoslint/widgets";
 
@@ -147,8 +153,12 @@ export function rankPods(pods, node, daemons) {
  */
 export function buildScenario(node) {
   const isWorstCase = state.get("worst") === "1";
+  // Only a few of possibly thousands of workloads have a key in the state.
+  const keys = [...state.keys()].join("\n");
   const members = node.members.map((member) => {
-    const { pod } = applyEdits(data.workloads[member.workload]);
+    const workload = data.workloads[member.workload];
+    const original = /** @type {Pod} */ (workload.pod);
+    const pod = keys.includes(formatWorkloadKey(workload)) ? applyEdits(workload).pod : original;
     const running = runPod(member, pod, node, isWorstCase, node.unrequestedUsage);
     const isOn = Number(state.get(formatSelectionKey(node, running.key)) ?? member.isSelected);
     return { ...applyContainerUsage(running, node, isWorstCase), isOn: Boolean(isOn) };

@@ -82,16 +82,25 @@ function* listRankObstacles({ node, isWorstCase, members, ranking, current }, ed
       isWorstCase,
     );
   });
-  /** @type {(rows: {key: string, rank: number}[]) => number | undefined} */
-  const findRank = (rows) => rows.find(({ key }) => key === current.key)?.rank;
-  const rank = findRank(ranking);
-  if (rank && changesReplicas(pods, node)) {
+  const [shown, expected] = [ranking, rankPods(pods, node, node.daemons)].map(
+    (rows) => new Map(rows.map(({ key, rank }) => [key, rank])),
+  );
+  if (shown.has(current.key) && changesReplicas(pods, node)) {
     yield "This edit changes whether all replicas fit, so a command would rank other pods.";
   }
-  if (findRank(rankPods(pods, node, node.daemons)) === rank) return;
+  if (shown.get(current.key) === expected.get(current.key) && shown.size === expected.size) return;
 
-  const other = members.find((pod) => pod.isEdited && pod.workload !== current.workload);
-  const differing = pods.filter((pod, i) => pod.usage !== members[i].usage);
+  // The cause is the pod itself, or one that is on its other side in the command's order.
+  /** @type {(ranks: Map<string, number>, key: string) => number} */
+  const getSide = (ranks, key) =>
+    Math.sign(Number(ranks.get(key)) - Number(ranks.get(current.key)));
+  /** @param {RunningPod} pod */
+  const isSuspect = ({ key }) =>
+    key === current.key || getSide(shown, key) !== getSide(expected, key);
+  const other = members
+    .filter(isSuspect)
+    .find((pod) => pod.isEdited && pod.workload !== current.workload);
+  const differing = pods.filter((pod, i) => isSuspect(pod) && pod.usage !== members[i].usage);
   const example = differing.find(({ key }) => key === current.key) ?? differing[0];
   if (other) {
     yield `A command edits only one workload, so it would ignore your edit of ${other.name}.`;

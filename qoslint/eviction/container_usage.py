@@ -66,7 +66,8 @@ def distribute_memory(total: int, parts: Sequence[ContainerShare]) -> list[int]:
     remaining, weight = total, sum(part.weight for part in parts)
     # The containers that fill up soonest go first, so that the later ones absorb their excess.
     for index in sorted(range(len(parts)), key=limit_per_weight):
-        share = remaining * parts[index].weight // weight
+        # A running container uses some memory, without which the OOM killer would skip it.
+        share = remaining * parts[index].weight // weight or min(remaining, 1)
         limit = parts[index].limit
         shares[index] = share if limit is None else min(share, limit)
         remaining -= shares[index]

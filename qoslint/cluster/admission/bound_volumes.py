@@ -26,6 +26,7 @@ from qoslint.core.run_cache import cache_for_run
 from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.k8s.api.decoding import DecodeError
 from qoslint.k8s.api.pod import NodeSelectorTerm, VolumeAffinity
+from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
 from qoslint.k8s.api.workloads import decode_node_selector_terms
 
 VOLUME_KIND = "", "PersistentVolume"
@@ -124,7 +125,21 @@ def _is_left_out(obj: KubeObject, user: KubeObject) -> bool:
 def _awaits_claim(volume: KubeObject, claims: Sequence[KubeObject]) -> bool:
     """A `uid` may be that of a deleted claim, and another class shows that the claim has moved."""
     classes = {get_str(obj.data, "spec", "storageClassName") for obj in (volume, *claims)}
-    return len(classes - {""}) < 2 and not get_str(volume.data, "spec", "claimRef", "uid")
+    if len(classes - {""}) > 1 or get_str(volume.data, "spec", "claimRef", "uid"):
+        return False
+    return all(_can_hold(volume, claim) for claim in claims)
+
+
+def _can_hold(volume: KubeObject, claim: KubeObject) -> bool:
+    """Follow `component-helpers/storage/volume/pv_helpers.go FindMatchingVolume` (v1.34)."""
+    modes = {get_str(obj.data, "spec", "volumeMode") or "Filesystem" for obj in (volume, claim)}
+    capacity = get_field(volume.data, "spec", "capacity", "storage")
+    request = get_field(claim.data, "spec", "resources", "requests", "storage")
+    try:
+        is_too_small = quantity_from_json(capacity).nanos < quantity_from_json(request).nanos
+    except QuantityError:
+        return False
+    return len(modes) == 1 and not (capacity and is_too_small)
 
 
 def _read_claim_ref(volume: KubeObject) -> tuple[str, str]:

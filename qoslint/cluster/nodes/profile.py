@@ -179,6 +179,11 @@ class NodeProfile:
         return self.own_kubelet_fields is not None and self.own_kubelet_fields.isdisjoint(names)
 
     @property
+    def is_only_node(self) -> bool:
+        """Whether its cluster has just this one node."""
+        return self.count == 1 and not self.has_other_profiles
+
+    @property
     def bound(self) -> int | None:
         """The most nodes that the pool can have or, if that is unspecified, has today."""
         return self.max_count or self.count

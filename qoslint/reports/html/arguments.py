@@ -5,11 +5,12 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import TypedDict
+from typing import Any, TypedDict
 
 from qoslint.config.loader import Config
 from qoslint.config.overrides import Invocation
 from qoslint.config.paths import format_relative_path
+from qoslint.remote.context import is_git_url
 from qoslint.source.files.urls import redact_url
 
 _FLAGS = {
@@ -21,11 +22,13 @@ _FLAGS = {
     "values": "--values",
     "release_namespace": "--release-namespace",
     "renderer": "--renderer",
+}
+_PERMISSION_FLAGS = {
     "allow_exec": "--allow-exec",
-    "cache_dir": "--cache-dir",
     "fetch": "--fetch",
     "allow_hosts": "--allow-host",
 }
+"""The reader may paste a command into a stranger's checkout, where no --config-from guards it."""
 _PRIVATE_FLAGS = {"set": "--set", "mirrors": "--mirror"}
 """Reports are shared widely, and these values can contain a password or a token."""
 _STDIN = "-"
@@ -45,6 +48,8 @@ class ExplorerArguments(TypedDict):
     """The name and the file of each profile that --node read from a file."""
     omitted: list[str]
     """The options that the user has to add."""
+    permissions: list[str]
+    """The options that the user may add, for a repository that they trust."""
     hasSnapshot: bool
     """Whether a command may read measured usage even without --usage."""
 
@@ -52,31 +57,34 @@ class ExplorerArguments(TypedDict):
 def serialize_arguments(invocation: Invocation, config: Config) -> ExplorerArguments:
     """Convert the arguments of `load` to words for the command line."""
     options = invocation.options
-    paths = list(invocation.paths)
+    paths, context = list(invocation.paths), invocation.context
     if url := options.get("chart_url"):
-        paths = [url, *(path for path in paths if path != options["values"][0])]
+        paths = [redact_url(url), *(path for path in paths if path != options["values"][0])]
     paths = [path for path in map(_format_value, paths) if path != "." or len(paths) > 1]
+    omitted = [flag for name, flag in _PRIVATE_FLAGS.items() if options.get(name)]
+    if any(redact_url(url) != url or "#" in url for url in filter(is_git_url, context)):
+        context, omitted = (), [*omitted, "--context"]
     return {
         "paths": paths,
         "projectPaths": _find_project_paths(invocation, config, paths),
-        "options": [*_repeat_flag("--context", invocation.context), *_iter_options(options)],
+        "options": [*_repeat_flag("--context", context), *_iter_options(options)],
         "usage": _repeat_flag("--usage", options.get("usage", ())),
         "nodes": _repeat_flag("--node", options.get("nodes", ())),
         "nodeFiles": _list_node_files(options.get("nodes", ()), config),
-        "omitted": [flag for name, flag in _PRIVATE_FLAGS.items() if options.get(name)],
+        "omitted": omitted,
+        "permissions": [flag for name, flag in _PERMISSION_FLAGS.items() if options.get(name)],
         "hasSnapshot": bool(config.snapshots),
     }
 
 
-def _iter_options(options: Mapping[str, object]) -> Iterator[str]:
+def _iter_options(options: Mapping[str, Any]) -> Iterator[str]:
     for name, flag in _FLAGS.items():
         value = options.get(name)
-        if name == "cache_dir" and value == os.environ.get("QOSLINT_CACHE_DIR"):
-            continue  # The environment of the reader decides.
         if value is True:
             yield flag
         elif value:
-            yield from _repeat_flag(flag, value if isinstance(value, list | tuple) else [value])
+            is_many = isinstance(value, Iterable) and not isinstance(value, str)
+            yield from _repeat_flag(flag, value if is_many else [value])
 
 
 def _repeat_flag(flag: str, values: Iterable[object]) -> list[str]:
@@ -84,11 +92,8 @@ def _repeat_flag(flag: str, values: Iterable[object]) -> list[str]:
 
 
 def _format_value(value: str) -> str:
-    """Leave out the login of a URL, and the current directory, which others do not have."""
-    if "://" in value or "@" in value:
-        return redact_url(value)
-    directory = str(Path.cwd())
-    return "." if value == directory else value.removeprefix(directory + os.sep)
+    """Make a path relative, since the directories above it can name a user or a machine."""
+    return os.path.relpath(value) if Path(value).is_absolute() else value
 
 
 def _find_project_paths(

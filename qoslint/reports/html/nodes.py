@@ -167,7 +167,7 @@ def serialize_node(
         "cluster": cluster.cluster.name,
         "option": _find_node_option(cluster, kubelet, measured),
         "isGeneric": node.is_generic,
-        "isOnlyNode": node.count == 1 and not (node.has_other_profiles or node.pods),
+        "isOnlyNode": node.is_only_node and not node.pods,
         "isObserved": sample is not None or any(pod.evaluated in seen_running for pod in running),
         "minor": kubelet.features.version.minor,
         "podLevelResources": kubelet.features.is_enabled("PodLevelResources"),

@@ -16,15 +16,26 @@ def test_logins_and_private_values_are_left_out(tmp_path):
     arguments = serialize_arguments(invocation, qoslint.load(tmp_path).config)
     assert "canary" not in str(arguments)
     assert arguments["paths"] == ["https://charts.example/web:1.0.0"]
+    assert arguments["options"] == ["--values", "prod.yaml"]
+    assert arguments["omitted"] == ["--set", "--mirror", "--context"]
+
+
+def test_no_command_grants_a_permission(tmp_path):
+    options = {"fetch": True, "allow_exec": True, "allow_hosts": ["canary"], "cache_dir": "/canary"}
     context = "https://git.example/a//b?ref=v1"
-    assert arguments["options"] == ["--context", context, "--values", "prod.yaml"]
-    assert arguments["omitted"] == ["--set", "--mirror"]
-
-
-def test_paths_in_the_current_directory_are_relative(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    options = {"usage": [tmp_path / "top.txt"], "isolated": True}
-    invocation = Invocation([str(tmp_path / "apps")], [], options)
+    invocation = Invocation([], [context], options)
     arguments = serialize_arguments(invocation, qoslint.load(tmp_path).config)
-    assert (arguments["paths"], arguments["usage"]) == (["apps"], ["--usage", "top.txt"])
-    assert arguments["options"] == ["--isolated"]
+    assert "canary" not in str(arguments)
+    assert arguments["options"] == ["--context", context]
+    assert arguments["permissions"] == ["--allow-exec", "--fetch", "--allow-host"]
+
+
+def test_paths_are_relative(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    options = {"usage": [tmp_path / "top.txt"], "isolated": True, "exclude": {"old"}}
+    paths = [str(tmp_path / "apps@2"), str(tmp_path.parent / "other")]
+    invocation = Invocation(paths, [], options)
+    arguments = serialize_arguments(invocation, qoslint.load(tmp_path).config)
+    assert arguments["paths"] == ["apps@2", "../other"]
+    assert arguments["usage"] == ["--usage", "top.txt"]
+    assert arguments["options"] == ["--isolated", "--exclude", "old"]

@@ -228,7 +228,7 @@ def test_explains_missing_pods_and_nodes(open_report, tmp_path):
     assert "No pods were found" in open_report(tmp_path).inner_text("main")
     assert "generic 32Gi node" in open_report(tmp_path, "view=nodes").inner_text("main")
     page = open_report(tmp_path, "view=nodes", nodes=["m5.large"])
-    assert "No pods are on this node" in page.inner_text("main")
+    assert "No pod can run on this node" in page.inner_text("main")
 
 
 def test_markup_and_bidirectional_marks_appear_as_text(open_report, tmp_path):

@@ -151,6 +151,12 @@ def test_command_repeats_the_options_but_no_private_value(open_explorer, qoslint
     assert_agreement(qoslint, page, *private)
 
 
+def test_path_with_a_dash_is_no_option(open_explorer, qoslint, repository):
+    repository.write({"-web/pod.yaml": pod("web", "{limits: {memory: 1Gi}}")}).commit()
+    page = open_explorer(str(repository.root / "-web"))
+    assert page.inner_text("#editor .command").split()[-3:] == ["--", "default/Pod/web", "-web"]
+
+
 def test_command_finds_a_workload_outside_the_path(open_explorer, qoslint, repository):
     files = {f"{name}/pod.yaml": pod(name, "{limits: {memory: 1Gi}}") for name in ("web", "db")}
     repository.write(files).commit()

@@ -72,6 +72,16 @@ def test_limit_below_the_usage_kills_the_container(pressure):
     get_field(pressure, "limits.memory").fill("100Mi")
     assert "is OOM-killed at its limit of 100Mi, because it needs 300Mi." in get_outcome(pressure)
     assert pressure.locator("[role=status].error").count() == 1
+    pressure.get_by_role("button", name="Worst case").click()
+    assert "is OOM-killed at its limit of 100Mi, because it needs 300Mi." in get_outcome(pressure)
+
+
+def test_outcome_names_the_pods_that_it_leaves_out(open_report, repository):
+    replicated = json.dumps(build_workload("web", replicas=3))
+    files = {".qoslint.yaml": NODES, "web.json": replicated, **CROWD}
+    page = open_report(repository.write(files).root, "view=nodes")
+    assert "This leaves out 1 pod off the node. Further replicas" in get_outcome(page)
+    assert page.locator("[role=status].Guaranteed").count() == 0
 
 
 def test_measurement_above_the_written_limit_is_reported(open_report, repository):

@@ -57,6 +57,13 @@ def test_summary_names_a_job_that_is_the_first_victim(history, config):
     assert "While it runs, the Job shop/load goes earlier." in read_output(history, "check")
 
 
+def test_order_of_the_containers_does_not_matter(history):
+    sizes = ("1Gi", "1Gi"), (None, None)
+    history.commit(K3S | write(build_sized("a", *sizes), build_sized("b", *reversed(sizes))))
+    [ranking] = run_json(history, "rank", "--scenario=requests")["rankings"]
+    assert [row["position"] for row in ranking["rows"]] == [1, 1]
+
+
 @pytest.mark.parametrize("seed", range(12))
 def test_first_victim_of_the_kernel_is_that_of_a_simulation(history, seed):
     rng, apps = random.Random(seed), []

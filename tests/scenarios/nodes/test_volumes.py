@@ -90,6 +90,9 @@ def build_reserved(reference=None, **spec):
         (build_reserved(), "docs/examples/disk.yaml", 0),
         (build_reserved({"uid": "1f"}), "disks/disk.yaml", 0),
         (build_reserved(storageClassName="local"), "disks/disk.yaml", 0),
+        (build_reserved(capacity={"storage": "1Gi"}), "disks/disk.yaml", 1),
+        (build_reserved(capacity={"storage": "1G"}), "disks/disk.yaml", 0),
+        (build_reserved(volumeMode="Block"), "disks/disk.yaml", 0),
     ],
 )
 def test_sample_or_stale_volume_blocks_nothing(history, volume, file, status):

@@ -3,7 +3,7 @@
 import { html } from "lit-html";
 import { formatWorkloadKey } from "qoslint/links";
 import { data } from "qoslint/state";
-import { hasClusters, renderProse } from "qoslint/widgets";
+import { hasClusters, joinWithAnd, renderProse } from "qoslint/widgets";
 
 /** @type {(word: string) => string} */
 const quoteForShell = (word) =>
@@ -26,13 +26,21 @@ export function findPaths({ isListed, isContext }) {
 export function renderCommand(workload, options) {
   const { cluster } = workload;
   const paths = findPaths(workload) ?? [];
-  const words = [formatWorkloadKey(workload), ...paths, ...data.arguments.options];
-  if (hasClusters && data.namedClusters.includes(cluster)) words.push("--cluster", cluster);
-  words.push(...options);
+  const operands = [formatWorkloadKey(workload), ...paths];
+  const flags = [...data.arguments.options];
+  if (hasClusters && data.namedClusters.includes(cluster)) flags.push("--cluster", cluster);
+  flags.push(...options);
+  // A namespace or a path must not act as an option.
+  const hasDash = operands.some((word) => /^-./.test(word));
+  const words = hasDash ? [...flags, "--", ...operands] : [...operands, ...flags];
   const notes = data.arguments.omitted.map(
     (flag) =>
       `Add the \`${flag}\` options that the report was written with. The page omits their values, which may be private.`,
   );
+  if (data.arguments.permissions.length) {
+    const names = joinWithAnd(data.arguments.permissions.map((flag) => `\`${flag}\``));
+    notes.push(`The report was written with ${names}. Add that only if you trust the repository.`);
+  }
   if (paths.includes("-")) notes.push("Pipe in the manifests that the report was written from.");
   // Each word is a box, so that no line ends at the hyphens of an option.
   const boxes = words.map((word) => html` <span>${quoteForShell(word)}</span>`);

@@ -54,7 +54,7 @@ export function renderExplorer() {
     ? html`<div class="columns explorer">
         ${renderRanking(scenario)}${renderOomOrder(scenario)}${renderEditor(scenario)}
       </div>`
-    : html`<p class="notice">No pods are on this node.</p>`;
+    : "";
   return html`<section>
       <div class="toolbar">
         <h2>Node memory</h2>

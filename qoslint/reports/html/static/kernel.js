@@ -17,7 +17,8 @@ export function distributeMemory(total, parts) {
   let weights = parts.reduce((sum, { weight }) => sum + BigInt(weight), 0n);
   for (const i of [...parts.keys()].sort((a, b) => ratios[a] - ratios[b] || 0)) {
     const weight = BigInt(parts[i].weight);
-    shares[i] = Math.min(Number((remaining * weight) / weights), parts[i].limit);
+    const share = Number((remaining * weight) / weights) || Math.min(Number(remaining), 1);
+    shares[i] = Math.min(share, parts[i].limit);
     remaining -= BigInt(shares[i]);
     weights -= weight;
   }

@@ -2,7 +2,7 @@
 
 import { html } from "lit-html";
 import { findExcesses, findOversize } from "qoslint/scenario";
-import { formatAmount, formatBytes, joinWithAnd } from "qoslint/widgets";
+import { formatAmount, formatBytes, formatCount, joinWithAnd } from "qoslint/widgets";
 
 /** @import { Scenario } from "qoslint/scenario" */
 
@@ -24,8 +24,8 @@ function describeExcesses(excesses) {
  * @param {NodeProfile} node
  */
 export function listPodProblems(pod, node) {
-  const excesses = findOversize(pod, node);
-  if (excesses.length) {
+  if (findOversize(pod, node).length) {
+    const excesses = findExcesses([pod], node.allocatable);
     return [`${pod.name} does not fit on this node: its ${describeExcesses(excesses)}.`];
   }
   return pod.overLimit.map(({ name, demand, limit }) => {
@@ -61,7 +61,7 @@ function describeEvictions({ node, isWorstCase, onNode, used, evicted, met, isRe
     details.push(`Raise the usage of the daemons${more}.`);
   }
   if (!isResolved) details.push("Eviction cannot relieve the pressure.");
-  if (onNode.some(({ fillsNode }) => fillsNode)) {
+  if (onNode.filter(({ fillsNode }) => fillsNode).length > 1) {
     details.push(
       "The pods cannot all peak at once, so those that can fill the node tie: whichever grows most goes first.",
     );
@@ -87,15 +87,36 @@ function describeOomKill({ node, used, daemons, oomOrder: [first] }) {
   };
 }
 
+/**
+ * Name the pods that the outcome does not count, since they may change it.
+ * @param {Scenario} scenario
+ */
+function listOmissions({ members }) {
+  const omissions = [];
+  const offNode = members.filter(({ isOn }) => !isOn).length;
+  if (offNode) omissions.push(`This leaves out ${formatCount(offNode, "pod")} off the node.`);
+  const copies = Map.groupBy(members, ({ workload }) => workload);
+  if (members.some(({ workload, replicas }) => replicas > (copies.get(workload)?.length ?? 0))) {
+    omissions.push("Further replicas of a workload are not counted, but may share the node.");
+  }
+  return omissions;
+}
+
 /** @param {Scenario} scenario */
 export function renderOutcome(scenario) {
+  if (!scenario.members.length) {
+    return html`<div class="outcome warning" role="status"><b>No pod can run on this node.</b></div>`;
+  }
+  const omissions = listOmissions(scenario);
   const problems = listProblems(scenario);
   const isLeftToKernel = !scenario.node.thresholds.length && scenario.oomOrder.length > 0;
   const { headline, details, isBad } = (isLeftToKernel ? describeOomKill : describeEvictions)(
     scenario,
   );
-  return html`<div class="outcome ${isBad || problems.length ? "error" : "Guaranteed"}" role="status">
+  const calm = omissions.length ? "note" : "Guaranteed";
+  return html`<div class="outcome ${isBad || problems.length ? "error" : calm}" role="status">
     ${problems.map((problem) => html`<div><b>${problem}</b></div>`)}
     <b>${headline}</b> ${isBad || !problems.length ? details.join(" ") : ""}
+    ${omissions.join(" ")}
   </div>`;
 }

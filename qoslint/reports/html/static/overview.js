@@ -104,7 +104,7 @@ function renderNodeTotals(cluster) {
   );
   return html`<section>
     <h2>Requests and limits against allocatable</h2>
-    <p class="muted">Totals of the pods that can run on a profile, compared with one node.</p>
+    <p class="muted">Totals of the pods that can run on a profile, compared with one node. A workload counts once, unless all its replicas are known to share the node.</p>
     ${profiles}${more}
   </section>`;
 }

@@ -92,14 +92,17 @@ export function runPod(member, pod, node, isWorstCase, unrequestedUsage = 1) {
  * @param {RunningPod} running
  * @param {NodeProfile} node
  * @param {boolean} isWorstCase
+ * @param {Member["measured"]} measurement
  */
-function applyContainerUsage(running, node, isWorstCase) {
+function applyContainerUsage(running, node, isWorstCase, measurement) {
   const { key, pod, measured } = running;
   const sliders = running.containers.map(({ name }) =>
     getBytes(formatUsageKey(node, key, name, isWorstCase)),
   );
   const containers = running.containers.map((container, i) => {
-    const initial = measured ? (measured.containers[i] ?? 1) : container.usage;
+    const needed = measurement?.containers[i] ?? 1;
+    // The worst case must not hide that a limit is below the measurement.
+    const initial = measured || needed > container.limit ? needed : container.usage;
     // A running container uses some memory, so one without a request always exceeds it.
     const demand = sliders[i] === 0 ? 1 : (sliders[i] ?? initial);
     return { ...container, demand, usage: Math.min(demand, container.limit) };
@@ -161,7 +164,8 @@ export function buildScenario(node) {
     const pod = keys.includes(formatWorkloadKey(workload)) ? applyEdits(workload).pod : original;
     const running = runPod(member, pod, node, isWorstCase, node.unrequestedUsage);
     const isOn = Number(state.get(formatSelectionKey(node, running.key)) ?? member.isSelected);
-    return { ...applyContainerUsage(running, node, isWorstCase), isOn: Boolean(isOn) };
+    const used = applyContainerUsage(running, node, isWorstCase, member.measured);
+    return { ...used, isOn: Boolean(isOn) };
   });
   const daemons = Math.min(getBytes(formatDaemonsKey(node)) ?? node.daemons, node.capacity);
   const ranking = rankPods(members, node, daemons);

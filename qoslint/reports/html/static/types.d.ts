@@ -133,6 +133,7 @@ interface Arguments {
   nodes: string[];
   nodeFiles: [name: string, file: string][];
   omitted: string[];
+  permissions: string[];
   hasSnapshot: boolean;
 }
 

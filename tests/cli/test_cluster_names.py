@@ -63,8 +63,8 @@ def test_a_command_for_a_pod_without_an_environment_works(qoslint, repository):
 
 def test_a_choice_of_clusters_has_no_made_up_name(qoslint, repository):
     repository.write({f"{path}/web.yaml": deployment("web", "{}") for path in ("a", "envs/dev")})
-    message = " ".join(qoslint("simulate").stderr.split())
-    assert "NAME: dev, or another of the groups that `qoslint clusters --names` lists" in message
+    output = " ".join(qoslint("simulate").stdout.split())
+    assert "Pass --cluster for one of the groups that `qoslint clusters --names` lists" in output
 
 
 def test_the_clusters_of_an_application_set_have_no_name(qoslint, repository):

@@ -111,8 +111,9 @@ def _list_wanted_paths(run_spec: RunSpec) -> PathSet:
         paths = (".",)
     else:
         paths = selection.paths
-    is_whole = run_spec.find_extent() is Extent.PROJECT and not run_spec.reads_less_for_images
-    if "." not in paths and is_whole:
+    # Finding the extent imports the rules, which most commands do not need.
+    is_widened = "." not in paths and run_spec.find_extent() is Extent.PROJECT
+    if is_widened and not run_spec.reads_less_for_images:
         paths = (".",)
     return PathSet.from_paths(paths)
 

@@ -59,6 +59,20 @@ def test_plain_check_avoids_slow_imports(repository):
     assert "1 Burstable" in result.stdout
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("command", "module"),
+    [("check", "qoslint.renderers.helm.rendering"), ("rank", "qoslint.checks")],
+)
+def test_nodes_add_no_slow_import(repository, command, module):
+    config = "nodes: [{name: a, maxCount: 2, capacity: {cpu: 4, memory: 8Gi}}]"
+    root = repository.write({"app.yaml": DEPLOYMENT, ".qoslint.yaml": config}).root
+    arguments = [sys.executable, "-X", "importtime", "-m", "qoslint", command]
+    result = subprocess.run(arguments, cwd=root, capture_output=True, text=True, check=True)
+    assert "qoslint.eviction.population\n" in result.stderr
+    assert f" {module}" not in result.stderr
+
+
 HOOK_SCRIPT = """
 import sys
 from qoslint.__main__ import run

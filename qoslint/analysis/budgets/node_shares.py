@@ -43,7 +43,6 @@ from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, Pod, ResourceLis
 from qoslint.k8s.api.pod_resources import pod_requests
 from qoslint.k8s.api.quantity import ZERO, QuantityFormat, new_quantity
 from qoslint.k8s.kubelet.allocatable import PODS
-from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.files.worktree import STDIN
 
 ONE = new_quantity(1, QuantityFormat.DECIMAL_SI)
@@ -153,6 +152,8 @@ def _is_deployed(obj: KubeObject, cluster: Cluster) -> bool:
     graph = cluster.inventory.graph
     if not (graph.is_unreached(obj.route) or graph.is_example(obj.route)):
         return True
+    from qoslint.rendering.field_sources import get_document_target  # It imports the renderers.
+
     target = get_document_target(obj.document)
     is_named = obj.file == STDIN or obj.is_under(cluster.context_paths)
     return is_named or bool(target and target.is_configured)

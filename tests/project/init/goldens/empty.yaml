@@ -1,2 +1,3 @@
 # kubernetes: "1.36" # assumed; see `kubectl version`
+# To fail a change that overfills a pool, give its profile a maxCount of nodes.
 # nodes: [eks/m6i.2xlarge] # adds OOM scores and ranks per node

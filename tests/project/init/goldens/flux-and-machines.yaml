@@ -1,4 +1,5 @@
 # kubernetes: "1.36" # assumed; see `kubectl version`
+# To fail a change that overfills a pool, give its profile a maxCount of nodes.
 nodes:
   - infra/shared.yaml
 

@@ -1,4 +1,5 @@
 # kubernetes: "1.36" # assumed; see `kubectl version`
+# To fail a change that overfills a pool, give its profile a maxCount of nodes.
 
 # With `complete: true`, a PriorityClass that is not in Git is an error.
 # The paths are guessed. To correct a guess, move a path to another cluster.

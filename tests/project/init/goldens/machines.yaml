@@ -1,4 +1,5 @@
 kubernetes: "1.34" # from infra/cluster.yaml
+# To fail a change that overfills a pool, give its profile a maxCount of nodes.
 nodes:
   - eks/m5.large # from infra/cluster.yaml
 # injectors: [istio-native, istio] # keep those that are installed

@@ -20,6 +20,7 @@ markdown_extensions:
   - toc: {permalink: true}
 nav:
   - Getting started: index.md
+  - terms.md
   - troubleshooting.md
   - limits.md
   - Concepts:
@@ -55,10 +56,17 @@ nav:
       - reference/findings.md
       - reference/verdicts.md
       - reference/selection.md
+      - reference/ci.md
+      - reference/sizing.md
+      - reference/eviction.md
       - reference/rendering.md
+      - reference/downloads.md
       - reference/gitops-rules.md
       - reference/cluster-rules.md
+      - reference/other-tools.md
+      - reference/operators.md
       - reference/plugin-api.md
+      - reference/python-api.md
   - Project:
       - versions.md
       - architecture.md

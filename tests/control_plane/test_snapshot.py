@@ -19,7 +19,7 @@ from tests.usage.snapshot.builders import YESTERDAY, days_ago, limit_range, live
 
 pytestmark = pytest.mark.slow
 
-GUIDE = Path(__file__).parents[2] / "docs/guides/right-sizing.md"
+GUIDE = Path(__file__).parents[2] / "docs/reference/sizing.md"
 FILE = "qoslint-snapshot.yaml"
 CANARY = "canary-5e3c7"
 GUARANTEED = "{requests: {cpu: 500m, memory: 512Mi}, limits: {cpu: 500m, memory: 512Mi}}"

@@ -130,16 +130,15 @@ def run_workflow(workflow, clone, source_copy, tmp_path):
 
 
 def read_plugin_of_guide():
-    """Return the files that the guide shows, without the checks whose page it leaves out."""
+    """Return the files that the guide shows, and the rule of the example plugin that has a fix."""
     guide = (ROOT / "docs/guides/custom-rules.md").read_text("utf-8")
     found = re.findall(r'(?ms)^(`{3,})\w+ title="(\w.*?)"\n(.*?)^\1$', guide)
     blocks = {name: text for _, name, text in found}
     files = dict.fromkeys(re.findall(r"(?m)^(\S+) +empty$", guide), "")
     files["pyproject.toml"] = blocks.pop("pyproject.toml")
-    for name, text in blocks.items():
-        slug = Path(name).stem.replace("_", "-")
-        if any(slug in other for other in blocks):
-            files[f"acme_qoslint/{name}"] = text
+    for name in ("checks/long_shutdown.py", "rules/ACME106-long-shutdown.md"):
+        blocks[name] = (ROOT / "examples/plugin/acme_qoslint" / name).read_text("utf-8")
+    files |= {f"acme_qoslint/{name}": text for name, text in blocks.items()}
     return {f"our rules/{name}": text for name, text in files.items()}
 
 

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 from qoslint.cli.main import cli
 from tests.programs import require_program
 
-GUIDE = (Path(__file__).parents[2] / "docs/guides/check.md").read_text("utf-8")
+GUIDE = (Path(__file__).parents[2] / "docs/reference/findings.md").read_text("utf-8")
 PODS = """\
 apiVersion: v1
 kind: Pod

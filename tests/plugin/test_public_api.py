@@ -32,9 +32,8 @@ def test_reference_describes_every_name_and_no_internal_type():
     assert not re.search("Evaluated|Effective|KubeObject|Kubelet", reference)
 
 
-@pytest.mark.parametrize("name", ["small_jvm", "unguarded_critical", "long_shutdown"])
-def test_guide_shows_the_example_checks(name):
-    assert (EXAMPLE / f"checks/{name}.py").read_text() in GUIDE
+def test_guide_shows_an_example_check():
+    assert (EXAMPLE / "checks/small_jvm.py").read_text() in GUIDE
 
 
 def test_guide_shows_an_example_page():

@@ -104,7 +104,7 @@ def command(
     window: str,
     timeout: int,
 ) -> int:
-    """Record a cluster's policies, nodes and usage in a file.
+    """Record a cluster's usage, nodes and LimitRanges in a file.
 
     The cluster is only read, through kubectl. The file has no secrets and is meant to be committed.
     Under its default name, other commands use it without an option.

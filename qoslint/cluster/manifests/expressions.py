@@ -1,4 +1,4 @@
-"""The template language of operator models, documented in `docs/guides/operators.md`.
+"""The template language of operator models, documented in `docs/reference/operators.md`.
 
 A template is JSON in which a string that starts with `=` is an expression. Expressions use a subset
 of Python's syntax and are interpreted here, never executed. Every value keeps the path of the field

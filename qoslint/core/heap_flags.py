@@ -1,13 +1,14 @@
-"""The flags and variables that limit the heap of a language runtime.
+"""The flags and variables that limit the heap of a language runtime, or the size of a cache.
 
 The JVM uses `-Xmx` and `-XX:MaxRAMPercentage` (`src/hotspot/share/runtime/arguments.cpp
 set_heap_size`), Go uses GOMEMLIMIT (`src/runtime/mgcpacer.go readGOMEMLIMIT`), and Node.js uses
-`--max-old-space-size` in MiB.
+`--max-old-space-size` in MiB. Redis and Valkey use `maxmemory`.
 
 A ConfigMap can hold passwords, so its values are reduced to these settings before they are used or
 cached:
 
     JAVA_OPTS: -Xms1g -Xmx3g -Ddb.password=s3cret    ->    JAVA_OPTS: -Xmx3g
+    redis.conf: (a whole file)                       ->    redis.conf: maxmemory 1gb
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ HEAP_SETTINGS_FIELD = "qoslint.dev/heap-settings"
 JVM_HINT = re.compile(r"(?<![a-z])(?:java|jvm|jdk|jre|openjdk)(?![a-z])|-Xm[sx]", re.IGNORECASE)
 """Matches text which suggests that a container runs a JVM."""
 
-_MAX_TEXT_LENGTH = 20_000
+MAX_TEXT_LENGTH = 20_000
 """Longer arguments and variables are scripts with embedded data, and are skipped."""
 
 _XMX = re.compile(r"(?<![\w-])-(?:Xmx|XX:MaxHeapSize=)(\d{1,18})([kKmMgGtT]?)(?![\w.])")
@@ -33,6 +34,11 @@ _PERCENTAGE = re.compile(r"(?<![\w-])-XX:MaxRAMPercentage=(\d{1,3})(?:\.(\d{1,4}
 _OLD_SPACE = re.compile(r"(?<![\w-])--max[-_]old[-_]space[-_]size[= ](\d{1,9})(?![\w.])")
 _GO_LIMIT = re.compile(r"(\d{1,18})(?:B|([KMGT])iB)?")
 _PLACEHOLDER = re.compile(r"\$[{(]|\{\{|<path:")
+_DECIDING_LINE = re.compile(
+    r"^[ \t]*+(?:(?:maxmemory|include)[ \t]|\$|\{\{|<path:).*", re.IGNORECASE | re.MULTILINE
+)
+"""A line that sets `maxmemory`, or that may do so through another file or a placeholder."""
+_MAX_MEMORY = re.compile(r"""\s*+maxmemory\s++(["']?)([0-9]{1,18})([kmg]?)(b?)\1\s*+""")
 
 _POWERS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
 MILLION = 1_000_000
@@ -65,7 +71,7 @@ def parse_heap_limits(name: str, text: str) -> Iterator[HeapLimit]:
         number, unit = match.groups("")
         yield HeapLimit(f"GOMEMLIMIT={text}", int(number) * 1024 ** _POWERS[unit.lower()])
     has_flag = "-X" in text or "--max" in text  # The patterns are much slower.
-    if not has_flag or len(text) > _MAX_TEXT_LENGTH or _VARIABLE_SIZE.search(text):
+    if not has_flag or len(text) > MAX_TEXT_LENGTH or _VARIABLE_SIZE.search(text):
         return
     if sizes := [*_XMX.finditer(text)]:
         number, unit = sizes[-1].groups()
@@ -75,6 +81,28 @@ def parse_heap_limits(name: str, text: str) -> Iterator[HeapLimit]:
         yield HeapLimit(percentages[-1][0], millionths=int(whole + fraction.ljust(4, "0")))
     if sizes := [*_OLD_SPACE.finditer(text)]:
         yield HeapLimit(sizes[-1][0], int(sizes[-1][1]) * 1024**2)
+
+
+def may_name_cache(text: str) -> bool:
+    """Return whether a text, such as an image or a whole manifest, mentions Redis or Valkey."""
+    return "redis" in text or "valkey" in text
+
+
+def parse_max_memory(config: str) -> HeapLimit | None:
+    """Return the last `maxmemory` in a configuration of Redis or Valkey.
+
+    The result is None if it is unknown, invalid or 0, which means no maximum. `1g` is 1000^3 bytes,
+    and `1gb` is 1024^3 (Valkey 9, `src/util.c memtoull`).
+    """
+    if "maxmemory" not in config.lower():  # The pattern is much slower.
+        return None
+    lines = _DECIDING_LINE.findall(config)
+    match = _MAX_MEMORY.fullmatch(lines[-1].lower()) if lines else None
+    if match is None:
+        return None
+    _, number, prefix, suffix = match.groups()
+    size = int(number) * (1024 if suffix else 1000) ** _POWERS[prefix]
+    return HeapLimit(f"maxmemory {number}{prefix}{suffix}", size) if size else None
 
 
 def read_heap_settings(config_map: Fields) -> dict[str, str]:
@@ -89,7 +117,14 @@ def read_heap_settings(config_map: Fields) -> dict[str, str]:
 
 
 def _reduce_entry(key: str, value: str) -> str:
-    if len(value) > _MAX_TEXT_LENGTH:
+    heap = _reduce_to_heap(key, value)
+    # The default redis.conf has 100 kB of comments, so the length of such a file is not limited.
+    cache = parse_max_memory(value)
+    return f"{heap}\n{cache.setting}".lstrip() if cache else heap
+
+
+def _reduce_to_heap(key: str, value: str) -> str:
+    if len(value) > MAX_TEXT_LENGTH:
         return ""
     # `configMapKeyRef` can give any key the name GOMEMLIMIT, but a bare number could be a PIN.
     if _GO_LIMIT.fullmatch(value) and (value.endswith("iB") or "MEMLIMIT" in key.upper()):

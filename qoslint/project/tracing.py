@@ -47,7 +47,7 @@ from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
 from qoslint.source.document import Document
 from qoslint.source.files.remote import is_mounted
-from qoslint.source.locations import locate_refs
+from qoslint.source.locations import locate_refs, narrow_to_line
 
 
 def trace_for_filters(
@@ -133,6 +133,16 @@ def trace_reported(
 
 
 def _locate_refs(refs: Iterable[FieldRef], state: ProjectState) -> Mapping[FieldRef, Location]:
+    refs = list(refs)
+    locations = dict(_locate_fields(refs, state))
+    for ref in dict.fromkeys(item for item in refs if item.line_text):
+        rendered = state.documents[ref.object.source, ref.object.document].source.rendered
+        inputs = rendered.inputs if rendered else ()
+        locations[ref] = narrow_to_line(locations[ref], ref.line_text, inputs, state.read_text)
+    return locations
+
+
+def _locate_fields(refs: Iterable[FieldRef], state: ProjectState) -> Mapping[FieldRef, Location]:
     if not state.discovery.plan.targets:
         return locate_refs(refs, state.documents)
     from qoslint.project.helm_values import locate_lines_to_edit  # It imports the renderers.

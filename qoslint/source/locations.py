@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import NamedTuple, TypeAlias
 
@@ -16,9 +16,18 @@ from qoslint.core.results.findings import (
     LossKind,
     LostValues,
     ObjectId,
+    SourceTextLookup,
 )
 from qoslint.core.run_cache import cache_for_run
-from qoslint.core.span import FieldPath, LineIndex, Position, Span, get_at_path
+from qoslint.core.span import (
+    FieldPath,
+    LineIndex,
+    Position,
+    Span,
+    get_at_path,
+    get_line_span,
+    split_lines,
+)
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, SourceMap
 from qoslint.source.embedded import Fragment, find_string_content, parse_fragment, select_document
 from qoslint.source.syntax.nodes import MappingEntry, YamlNode, get_effective_entries, parse_nodes
@@ -316,6 +325,32 @@ def locate_queries(queries: Iterable[LocationQuery]) -> dict[LocationQuery, Loca
         documents[document.source.id, document.number] = document
     locations = locate_refs(refs.values(), documents) if refs else {}
     return {query: locations[ref] for query, ref in refs.items()}
+
+
+def narrow_to_line(
+    location: Location, line_text: str, inputs: Iterable[str], read_text: SourceTextLookup
+) -> Location:
+    """Return the last line with `line_text` in a field that holds a file, or else the field.
+
+    Lines are compared in lower case, without quotes and extra spaces. If the location is not exact,
+    as for a file that a generator copies, the line can be in the only one of `inputs` that has it.
+    """
+
+    def list_numbers(file: str) -> list[int]:
+        text = (read_text(file) or "").lower().replace('"', "").replace("'", "")
+        lines = enumerate(split_lines(text), 1)
+        return [number for number, line in lines if " ".join(line.split()) == line_text]
+
+    file, (start, end) = location.file, location.span
+    numbers = [number for number in list_numbers(file) if start.line <= number <= end.line]
+    if not (numbers or location.exact):
+        others = [other for other in inputs if list_numbers(other)]
+        if len(others) == 1:
+            file, numbers = others[0], list_numbers(others[0])
+    if not numbers:
+        return location
+    span = get_line_span(read_text(file) or "", numbers[-1])
+    return replace(location, file=file, span=span, exact=True)
 
 
 def _get_document_path(ref: FieldRef) -> FieldPath:

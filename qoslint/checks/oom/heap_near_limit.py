@@ -1,9 +1,11 @@
-"""QOS504: the heap of a runtime may grow to the memory limit of its container."""
+"""QOS504: the heap of a runtime, or a cache, may grow to the memory limit of its container."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
+from qoslint.cluster.manifests.caches import find_cache_limit
 from qoslint.cluster.manifests.heaps import (
     ProgramInput,
     find_heap_limit,
@@ -15,6 +17,7 @@ from qoslint.config.amounts import AmountError, parse_amount
 from qoslint.core.fields import Fields, as_list, as_mapping, get_field, get_str
 from qoslint.core.heap_flags import HeapLimit
 from qoslint.core.measurements import UsageResource
+from qoslint.core.results.findings import BuiltinProblem
 from qoslint.plugin import (
     MEMORY,
     OBJECT,
@@ -28,10 +31,11 @@ from qoslint.plugin.workloads import AdmittedWorkload
 
 _INPUT_FIELDS = ("command", "args", "env", "envFrom")
 _PROGRAM_FIELDS = ("image", "command", "args")
+_MEBIBYTE = 1024**2
 
 
 def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[Problem]:
-    """Report each heap that leaves no room within its memory limit, or reaches `percent` of it."""
+    """Report each heap or cache that leaves no room within its limit, or reaches `percent`."""
     authored = workload.evaluated.workload
     # A Helm test runs for just a moment, and shares ConfigMaps for their other entries.
     if "test" in authored.tags or not _has_program_inputs(authored.pod_spec):
@@ -39,7 +43,10 @@ def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[
     pod = workload.pod
     for container in pod.containers:
         limit = container.limit(MEMORY)
-        found = _find_heap(workload, container) if limit.nanos else None
+        if not limit.nanos:
+            continue
+        yield from _check_cache(workload, container, options)
+        found = _find_heap(workload, container)
         if found is None:
             continue
         heap, source = found
@@ -73,6 +80,40 @@ def check_amounts(workload: AdmittedWorkload, options: RuleOptions) -> Iterator[
             related=related,
             help=advice,
         )
+
+
+def _check_cache(
+    workload: AdmittedWorkload, container: ContainerView, options: RuleOptions
+) -> Iterator[Problem]:
+    evaluated, fields = workload.evaluated, workload.get_container_fields(container)
+    found = find_cache_limit(fields, evaluated.workload.pod_spec, evaluated.find_config_maps)
+    if found is None:
+        return
+    cache, source = found
+    limit = container.limit(MEMORY)
+    percent = cache.bytes * 100 // limit.value()
+    is_near = options["percent"] is not None and percent >= options["percent"]
+    if percent < 100 and not is_near:
+        return
+    related = workload.pod.find_defaults(*container.path, "resources", "limits", MEMORY)
+    ref = container.ref(*source.path)
+    advice = "Raise the memory request and limit, or lower maxmemory to at most 75% of the limit"
+    if mebibytes := limit.value() * 3 // 4 // _MEBIBYTE:  # 0 would remove the maximum.
+        advice += f" ({mebibytes}mb)"
+    advice += ". A full cache rejects writes, unless maxmemory-policy lets it evict keys."
+    if source.config_map:
+        ref = replace(source.config_map.field_ref(source.path), line_text=cache.setting)
+        limit_ref = container.ref("resources", "limits", MEMORY)
+        related = related or (RelatedField(limit_ref, "memory limit"),)
+        advice += " If other containers use the file, pass --maxmemory after its name instead."
+    yield BuiltinProblem(
+        ref,
+        f"The cache in {container.label} of {OBJECT} can grow to {percent}% of its memory "
+        f"limit {limit} ({cache.setting}).",
+        related=related,
+        help=advice,
+        heading="Redis or Valkey can fill the container's memory limit.",
+    )
 
 
 def _has_program_inputs(pod_spec: Fields) -> bool:

@@ -86,6 +86,7 @@ def load_policies(
         limit_policies(policies),
         spec.autopilot,
         spec.mutators,
+        by_kind["admissionregistration.k8s.io", "MutatingWebhookConfiguration"],
     )
     return ClusterPolicies(webhooks, tuple(generated), tuple(notices))
 

@@ -96,17 +96,21 @@ def iter_used_inputs(inputs: Sequence[ProgramInput], image: str) -> Iterator[Pro
             yield item
 
 
-def resolve_program_inputs(container: Fields, find: ConfigMapFinder) -> list[ProgramInput]:
-    """Return a container's arguments, and the variables that remain after all overrides."""
+def list_arguments(container: Fields) -> list[ProgramInput]:
+    """Return the words of a container's `command` and `args`."""
     inputs = []
     for field in ("command", "args"):
         for index, argument in enumerate(as_list(container.get(field))):
             inputs.append(ProgramInput("", as_str(argument), (field, index)))
+    return inputs
 
+
+def resolve_program_inputs(container: Fields, find: ConfigMapFinder) -> list[ProgramInput]:
+    """Return a container's arguments, and the variables that remain after all overrides."""
     variables: dict[str, list[ProgramInput]] = {}
     for source in as_list(container.get("envFrom")):
         match = find(get_str(source, "configMapRef", "name"))
-        for key, entries in _read_entries(match).items():
+        for key, entries in read_entries(match).items():
             name = get_str(source, "prefix") + key
             is_certain = match.is_certain and name.isidentifier()
             earlier = [] if match.is_certain else variables.get(name, [])
@@ -119,10 +123,11 @@ def resolve_program_inputs(container: Fields, find: ConfigMapFinder) -> list[Pro
         extended = variables.get(name, []) if f"$({name})" in as_str(variable.get("value")) else []
         values = _resolve_variable(variable, ("env", index), find)
         variables[name] = [*extended, *(item._replace(name=name) for item in values)]
-    return inputs + [item for items in variables.values() for item in items]
+    return list_arguments(container) + [item for items in variables.values() for item in items]
 
 
-def _read_entries(match: ConfigMapMatch) -> dict[str, list[ProgramInput]]:
+def read_entries(match: ConfigMapMatch) -> dict[str, list[ProgramInput]]:
+    """Return the possible values of each key of a ConfigMap."""
     by_key: dict[str, list[ProgramInput]] = {}
     for obj in match.objects:
         for key, value in read_heap_settings(obj.data).items():
@@ -136,7 +141,7 @@ def _resolve_variable(
 ) -> list[ProgramInput]:
     """Return the possible values of an entry of `env`. An unknown one is empty."""
     if selector := get_field(variable, "valueFrom", "configMapKeyRef"):
-        entries = _read_entries(find(get_str(selector, "name"))).get(get_str(selector, "key"))
+        entries = read_entries(find(get_str(selector, "name"))).get(get_str(selector, "key"))
         return entries or [ProgramInput("", "", path)]
     source = as_mapping(get_field(variable, "valueFrom", "resourceFieldRef"))
     in_bytes = source.get("divisor") in (None, "", "0", "1", 0, 1)

@@ -43,6 +43,12 @@ class InjectionCondition(NamedTuple):
     containers: tuple[str, ...] = ()
     host_network: bool | None = None
 
+    @property
+    def keys(self) -> set[str]:
+        """The keys of the labels and annotations that it tests."""
+        of_namespace = (*self.namespace_labels, *self.namespace_annotations)
+        return {item.key for item in (*self.labels, *self.annotations, *of_namespace)}
+
 
 class SelectionRule(NamedTuple):
     """A rule that enables or disables injection for matching pods."""

@@ -7,7 +7,7 @@ known is in `qoslint/data/webhooks/known.yaml`. Any other webhook is assumed to 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cache
 
@@ -84,6 +84,15 @@ def load_known_webhooks() -> Json:
 def find_injector_name(webhook: str) -> str:
     """Return the name of the built-in injector profile for a webhook's name, or ""."""
     return _find_profile(webhook).injector
+
+
+def list_injector_names(configurations: Iterable[KubeObject]) -> set[str]:
+    """Return the names of the built-in injectors whose webhooks are in the configurations."""
+    names = set()
+    for obj in configurations:
+        for _, webhook in enumerate_mappings(obj.data.get("webhooks")):
+            names.add(find_injector_name(as_str(webhook.get("name"))))
+    return names - {""}
 
 
 def is_autoscaler_webhook(name: str) -> bool:

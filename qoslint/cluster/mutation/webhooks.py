@@ -4,7 +4,8 @@ Each injector and policy yields a small plan, and the plans are merged. For a po
 `sidecar.istio.io/inject=true`:
 
     `injectors: [istio]` is configured      applied: add istio-proxy
-    it is not, but the label enables it     unknown: containers may be added
+    it is not, but the label enables it     unknown: containers may be added, and the pipeline
+                                            tries whether the default ones get the pod rejected
     a webhook of no known effect matches    assumed: it changes nothing
 
 The size of an injected container starts with the profile's defaults. Objects in the repository,
@@ -14,7 +15,7 @@ or the values of the injector's release, override those. The pod's annotations o
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from itertools import product
 from types import MappingProxyType
@@ -37,7 +38,7 @@ from qoslint.cluster.mutation.injectors import (
 )
 from qoslint.cluster.mutation.matching import AdmissionRequest, Match, iter_requests
 from qoslint.cluster.mutation.mutations import MutatingPolicy, MutationEffect, MutatorOverride
-from qoslint.cluster.mutation.webhook_configurations import find_injector_name
+from qoslint.cluster.mutation.webhook_configurations import find_injector_name, list_injector_names
 from qoslint.core.fields import Fields, as_mapping, as_str, get_field
 from qoslint.core.results.findings import FieldRef
 from qoslint.core.span import FieldPath, get_at_path
@@ -54,6 +55,8 @@ _CLASS_FIELDS = frozenset(product(RESOURCE_LISTS, ("cpu", "memory")))
 
 _MAX_ASSIGNMENTS = 200
 """The limit on assignments to one pod, because they are compared pairwise."""
+
+_UNKNOWN_CONTAINERS = "it has not been told which containers are added"
 
 
 class UnknownSizeError(ValueError):
@@ -260,6 +263,8 @@ class UnknownMutation(NamedTuple):
     """Whether it may change the controller's pod template."""
     remedy: str = ""
     """A sentence on how to get a known result."""
+    profile: Injector | None = None
+    """For an injector that is not declared, the built-in profile that may describe it."""
 
 
 class AppliedInjector(NamedTuple):
@@ -303,6 +308,11 @@ class InjectionPlan(NamedTuple):
         return tuple(applied.injection for applied in self.applied)
 
     @property
+    def undeclared(self) -> tuple[Injector, ...]:
+        """The built-in profiles of the injectors that the pod asks for, but the config omits."""
+        return tuple(mutation.profile for mutation in self.unknown if mutation.profile)
+
+    @property
     def changes_template(self) -> bool:
         """Whether a policy may change the pod template before the controller is validated."""
         return any(mutation.on_template for mutation in self.unknown) or any(
@@ -326,6 +336,12 @@ class Webhooks:
     policies: tuple[MutatingPolicy, ...]
     autopilot: bool
     overrides: Mapping[str, MutatorOverride]
+    configurations: tuple[KubeObject, ...]
+    """The MutatingWebhookConfigurations, including those that `overrides` ignores."""
+
+    def declare(self, injectors: Iterable[Injector]) -> Webhooks:
+        """Return the mutators with further injectors, whose size sources have not been read."""
+        return replace(self, injectors=(*self.injectors, *injectors))
 
     def plan_injection(self, workload: Workload, namespace: str) -> InjectionPlan:
         """Return the mutations that apply to the workload's pods in `namespace`."""
@@ -341,9 +357,7 @@ class Webhooks:
             return NO_INJECTION
         pod = _TargetPod(workload.pod_spec, labels, annotations, namespace, namespace_object)
         plans = [self._plan_injector(injector, pod) for injector in self.injectors]
-        declared = {injector.product for injector in self.injectors}
-        undeclared = _find_undeclared_injectors(pod, declared, self.overrides)
-        plans.append(InjectionPlan(unknown=tuple(undeclared)))
+        plans.append(InjectionPlan(unknown=tuple(_find_undeclared_injectors(pod, self))))
         requests = tuple(iter_requests(workload, namespace, namespace_object))
         plans += [_plan_policy(policy, requests) for policy in self.policies]
         if self.autopilot:
@@ -368,6 +382,9 @@ class Webhooks:
         rule = pod.find_rule(injector)
         if rule is None or not rule.inject or _is_ignored(injector, self.overrides):
             return NO_INJECTION
+        trigger = pod.find_trigger(rule.condition)
+        if not injector.containers and load_injectors().get(injector.name) is injector:
+            return InjectionPlan(unknown=(_report_unknown_containers(injector, trigger),))
         reasons = (entry.reason for entry in injector.unsupported if pod.matches(entry.condition))
         reason = next(reasons, "")
         added: tuple[ContainerInjection, ...] = ()
@@ -377,7 +394,6 @@ class Webhooks:
                 added = tuple(_build_containers(injector, pod, sizing))
             except UnknownSizeError as error:
                 reason = str(error)
-        trigger = pod.find_trigger(rule.condition)
         if reason:
             remedy = (
                 f"Pass what is missing with --context, or write your own {injector.name} profile."
@@ -517,26 +533,55 @@ def _is_ignored(injector: Injector, overrides: Mapping[str, MutatorOverride]) ->
     return False
 
 
-def _find_undeclared_injectors(
-    pod: _TargetPod, declared: set[str], overrides: Mapping[str, MutatorOverride]
-) -> Iterator[UnknownMutation]:
+def _find_undeclared_injectors(pod: _TargetPod, webhooks: Webhooks) -> Iterator[UnknownMutation]:
     """Yield built-in injectors that the pod or namespace enables but the config omits."""
     if not _has_injection_hint(pod.labels, pod.annotations, pod.namespace_object):
         return
     # By name, so that a product's usual profile comes before variants such as istio-native.
     injectors = sorted(load_injectors().values(), key=lambda item: item.name)
-    products = declared | {item.product for item in injectors if _is_ignored(item, overrides)}
+    names = {item.name for item in webhooks.injectors}
+    products = {item.product for item in webhooks.injectors}
+    for injector in injectors:
+        if injector.name in names or _is_ignored(injector, webhooks.overrides):
+            products.add(injector.product)
     for injector in injectors:
         if injector.product in products:
             continue
         target = pod.inherit_annotations(injector.inherited_annotations)
         rule = target.find_rule(injector)
-        if rule is not None and rule.inject:
-            products.add(injector.product)
-            reason = "it has not been told which containers are added"
+        if rule is None or not rule.inject:
+            continue
+        products.add(injector.product)
+        trigger = target.find_trigger(rule.condition)
+        # The user's own profile for this injector can have any name.
+        has_own_profile = any(_selects_by_same_key(item, rule) for item in webhooks.injectors)
+        if injector.containers:
             remedy = f"Add `injectors: [{injector.name}]` to .qoslint.yaml."
-            trigger = target.find_trigger(rule.condition)
-            yield UnknownMutation(injector.product, reason, trigger, remedy=remedy)
+            profile = None if has_own_profile else injector
+            yield UnknownMutation(
+                injector.product, _UNKNOWN_CONTAINERS, trigger, remedy=remedy, profile=profile
+            )
+        elif not has_own_profile:
+            # A webhook that is in the repository says more exactly which pods it changes.
+            has_webhook = injector.name in list_injector_names(webhooks.configurations)
+            if not has_webhook:
+                yield _report_unknown_containers(injector, trigger)
+
+
+def _selects_by_same_key(injector: Injector, rule: SelectionRule) -> bool:
+    """Return whether a label or annotation of `rule` enables the injector too."""
+    keys = rule.condition.keys
+    return any(own.inject and keys & own.condition.keys for own in injector.selection)
+
+
+def _report_unknown_containers(injector: Injector, trigger: InjectionTrigger) -> UnknownMutation:
+    """Describe an injector whose built-in profile says only which pods it selects."""
+    setting = MutatorOverride.IGNORE.format_setting(injector.name)
+    remedy = (
+        f"Write your own {injector.name} profile under `injectors` in .qoslint.yaml. "
+        f"If the cluster does not run {injector.product}, add {setting} instead."
+    )
+    return UnknownMutation(injector.product, _UNKNOWN_CONTAINERS, trigger, remedy=remedy)
 
 
 def _build_containers(

@@ -22,11 +22,13 @@ webhooks:
     source: https://github.com/kubernetes/autoscaler/tree/master/vertical-pod-autoscaler
     version: 1.7.1
   - suffix: -kuma-injector.kuma.io
+    injector: kuma
     changes: containers
     reason: it injects the Kuma proxy
     source: https://github.com/kumahq/kuma
     version: commit af3282b415
   - suffix: -connect-injector.consul.hashicorp.com
+    injector: consul
     changes: containers
     annotations: [consul.hashicorp.com/connect-inject=true]
     reason: it injects the Consul proxy

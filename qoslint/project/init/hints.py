@@ -101,4 +101,5 @@ def find_requested_injectors(clusters: Iterable[Cluster]) -> list[str]:
             namespace = cluster.resolve_namespace(workload.object)
             plan = cluster.webhooks.plan_injection(workload, namespace)
             products.update(mutation.mutator for mutation in plan.unknown)
-    return [item.name for item in load_injectors().values() if item.product in products]
+    known = (item for item in load_injectors().values() if item.containers)
+    return [item.name for item in known if item.product in products]

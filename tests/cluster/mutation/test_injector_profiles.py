@@ -38,8 +38,10 @@ class TestProfiles:
     def test_builtin_injectors_match_documentation(self):
         assert set(INJECTORS) == {
             *TRIGGERS,
+            "consul",
             "datadog",
             "gcsfuse",
+            "kuma",
             "opentelemetry",
         }
 

@@ -207,6 +207,7 @@ CHART = {
         config_map().partition("|")[0] + "|{{ .Values.config | nindent 4 }}\n"
     ),
 }
+IMAGE_ONLY = {**PLAIN, "web/app.yaml": server((), image="valkey:9", args=[FILE])}
 RENDERED = [
     pytest.param(IN_BASE, "web/conf.yaml", 7, id="resource"),
     pytest.param(GENERATED, "web/redis.conf", 2, id="generator"),
@@ -216,7 +217,12 @@ RENDERED = [
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("files", "file", "line"), [pytest.param(PLAIN, "web/conf.yaml", 7, id="plain"), *RENDERED]
+    ("files", "file", "line"),
+    [
+        pytest.param(PLAIN, "web/conf.yaml", 7, id="plain"),
+        pytest.param(IMAGE_ONLY, "web/conf.yaml", 7, id="image"),
+        *RENDERED,
+    ],
 )
 def test_hook_reports_an_edit_of_only_the_file(history, files, file, line):
     history.commit(files)

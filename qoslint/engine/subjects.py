@@ -129,6 +129,8 @@ class CheckInput:
     """The values.yaml files of the selected charts in the repository."""
     invalid: Sequence[tuple[InvalidDocument, Sequence[str]]]
     """Each invalid document, with the names of its clusters, or else `NO_CLUSTER`."""
+    lost_workloads: Sequence[LostWorkloads]
+    """What the deployed charts lose for want of a `---`."""
     unread_values: Iterable[UnreadValue]
     repeated_keys: Iterable[DiscardingKey]
     patches: PatchAudit
@@ -326,7 +328,12 @@ def collect_invalid_documents(run: CheckInput) -> Iterator[CheckSubject]:
 def collect_documents(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield the invalid documents, and each file that loses workloads."""
     yield from collect_invalid_documents(run)
+    losses = list(run.lost_workloads)
+    certain = {(lost.gap, obj) for lost in losses for obj in lost.objects}
     for lost in run.change.lost_workloads:
+        if certain.isdisjoint((lost.gap, obj) for obj in lost.objects):
+            losses.append(lost)
+    for lost in losses:
         affected = tuple(AffectedObject(lost.location.file, name) for name in lost.clusters)
         yield CheckSubject(lost, affected, lost.location)
 

@@ -6,6 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from types import MappingProxyType
 from typing import NamedTuple
 
 from qoslint.core.grouping import group_by
@@ -16,10 +17,17 @@ from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.charts import ChartTree, hide_files, load_chart
 from qoslint.renderers.helm.resource_settings import find_block
 from qoslint.renderers.helm.scopes import find_scope
-from qoslint.renderers.helm.sourcemap.sentinel_renders import search_releases
+from qoslint.renderers.helm.sourcemap.sentinel_renders import LoadedRelease, search_releases
+from qoslint.renderers.helm.sourcemap.trials import TrialTask
 from qoslint.renderers.helm.templates.data_flow import ValueReads, trace_reads
 from qoslint.renderers.helm.value_use import search
 from qoslint.renderers.helm.value_use.containers import may_have_container
+from qoslint.renderers.helm.value_use.empty_mappings import (
+    SurvivingDefaults,
+    confirm_kept_defaults,
+    find_surviving_defaults,
+    list_empty_mappings,
+)
 from qoslint.renderers.helm.value_use.search import is_under_any_key
 from qoslint.renderers.helm.value_use.settings import (
     ChartDefaults,
@@ -29,7 +37,7 @@ from qoslint.renderers.helm.value_use.settings import (
     iter_release_settings,
 )
 from qoslint.renderers.helm.value_use.suggestions import is_container_amount
-from qoslint.renderers.helm.values import build_release_values, coalesce_values
+from qoslint.renderers.helm.values import HelmValues, build_release_values, coalesce_values
 from qoslint.renderers.records import ChartSpec, UnreadKey, ValuesLayer
 from qoslint.renderers.target import RenderResult, RenderTarget
 from qoslint.rendering.checkout import CopyLimitError
@@ -48,6 +56,8 @@ class ValueUse(NamedTuple):
     """The unread settings that are overridden, or belong to a disabled component."""
     failed: Sequence[FieldPath] = ()
     """The settings whose effect could not be determined."""
+    empty: Sequence[UnreadKey] = ()
+    """The empty mappings that leave a default in force."""
 
     @property
     def unused(self) -> set[FieldPath]:
@@ -65,6 +75,13 @@ class _Estimate(NamedTuple):
     candidates: Sequence[FieldPath] = ()
     expected: Sequence[Setting] = ()
     """The user's amounts that a template reads, but perhaps in a branch that does not run."""
+    surviving: SurvivingDefaults = MappingProxyType({})
+    """The defaults below empty mappings, which may reach no pod."""
+
+    @property
+    def needs_render(self) -> bool:
+        """Whether anything is left to confirm."""
+        return bool(self.candidates or self.surviving)
 
 
 @dataclass
@@ -112,10 +129,21 @@ class ValueUseFinder:
         self, chart: ChartSpec, defaults: Sequence[ChartDefaults]
     ) -> Iterator[Setting]:
         """Yield the settings in increasing precedence. Raise RenderError if values are invalid."""
-        for file, prefix in defaults:
-            layer = ValuesLayer(file, self._checkout.read_text(file) or "")
+        for layer, prefix in self._read_defaults(defaults):
             yield from iter_layer_settings(layer, prefix)
         yield from iter_release_settings(chart)
+
+    def list_empty_mappings(
+        self, chart: ChartSpec, defaults: Sequence[ChartDefaults]
+    ) -> list[Setting]:
+        """Return the empty mappings that are in force. Raise RenderError if values are invalid."""
+        return list_empty_mappings(chart, self._read_defaults(defaults))
+
+    def _read_defaults(
+        self, defaults: Sequence[ChartDefaults]
+    ) -> Iterator[tuple[ValuesLayer, FieldPath]]:
+        for file, prefix in defaults:
+            yield ValuesLayer(file, self._checkout.read_text(file) or ""), prefix
 
     def _analyze(self, targets: Mapping[str, RenderTarget]) -> Iterator[tuple[str, ValueUse]]:
         """Yield the results by name, except for releases whose required render fails."""
@@ -129,9 +157,9 @@ class ValueUseFinder:
 
         self._compare_with_output([item for item in analyses if item.estimate.expected])
         for item in analyses:
-            if not item.estimate.candidates:
+            if not item.estimate.needs_render:
                 yield item.name, item.estimate.use
-        yield from self._confirm([item for item in analyses if item.estimate.candidates])
+        yield from self._confirm([item for item in analyses if item.estimate.needs_render])
 
     def _compare_with_output(self, analyses: Sequence[_Analysis]) -> None:
         """Make a candidate of each amount that a template reads, but that the output lacks."""
@@ -151,13 +179,10 @@ class ValueUseFinder:
             self._checkout.directory,
             self._runner.context.renderers.helm,
             [*rendered],
-            lambda loaded: search.confirm_unread(
-                loaded, rendered[loaded.release].estimate.candidates
-            ),
+            lambda loaded: _confirm_estimate(loaded, rendered[loaded.release].estimate),
         )
-        for item, result in zip(rendered.values(), results, strict=True):
-            if result:
-                use = item.estimate.use._replace(unread=result.unread, failed=result.failed)
+        for item, use in zip(rendered.values(), results, strict=True):
+            if use:
                 yield item.name, use
 
     def load_tree(self, directory: str) -> ChartTree | None:
@@ -172,50 +197,86 @@ class ValueUseFinder:
     def _estimate(self, target: RenderTarget, tree: ChartTree) -> _Estimate:
         chart = target.spec
         assert isinstance(chart, ChartSpec)
+        published = tree
         if chart.skip_default_values:
             tree = tree._replace(files={**tree.files, "values.yaml": b""})
         defaults = [] if self._is_third_party(chart.directory) else [*iter_own_defaults(tree)]
         try:
             # The last source of a key overrides the others.
             settings = {item.key: item for item in self.iter_settings(chart, defaults)}
+            mappings = [item.key for item in self.list_empty_mappings(chart, defaults)]
             values = build_release_values(chart.layers, chart.parameters, chart.directory)
         except RenderError:
             return _Estimate(ValueUse())
-        if not settings:
+        if not (settings or mappings):
             return _Estimate(ValueUse(defaults))
         merged = coalesce_values(tree, values)
-        reads = trace_reads(tree, merged)
-        if reads is None:
-            return _Estimate(ValueUse(defaults, failed=[*settings]))
+        estimate = _estimate_settings(settings, chart, tree, merged)
+        return estimate._replace(
+            use=estimate.use._replace(defaults=defaults),
+            surviving=_estimate_mappings(mappings, published, merged),
+        )
 
-        hidden = set(search.list_hidden_keys(tree, merged))
-        disabled = set(search.list_disabled_keys(tree, merged))
-        candidates, inactive, expected = [], [], []
-        for key, setting in settings.items():
-            if setting.value is None:
-                is_active = not is_under_any_key(key, disabled)
-                if is_active and search.list_removed_defaults(tree, merged, key):
-                    candidates.append(key)
-                continue
-            if is_under_any_key(key, hidden):
-                continue
-            is_disabled = is_under_any_key(key, disabled)
-            is_overridden = get_at_path(merged, key) != setting.value
-            if reads.has_setting(key):
-                # A block that only a condition tests is a switch, whose amounts go nowhere.
-                is_active = reads.has_value(key) and not (is_disabled or is_overridden)
-                if is_active and _is_users_amount(setting, chart, tree):
-                    expected.append(setting)
-                continue
-            if is_disabled and (outer := _find_unindented_key(setting, settings, tree, reads)):
-                is_disabled = is_under_any_key(outer, disabled)
-            if is_disabled or is_overridden:
-                inactive.append(key)
-            else:
+
+def _estimate_settings(
+    settings: Mapping[FieldPath, Setting], chart: ChartSpec, tree: ChartTree, merged: HelmValues
+) -> _Estimate:
+    if not settings:
+        return _Estimate(ValueUse())
+    reads = trace_reads(tree, merged)
+    if reads is None:
+        return _Estimate(ValueUse(failed=[*settings]))
+
+    hidden = set(search.list_hidden_keys(tree, merged))
+    disabled = set(search.list_disabled_keys(tree, merged))
+    candidates, inactive, expected = [], [], []
+    for key, setting in settings.items():
+        if setting.value is None:
+            is_active = not is_under_any_key(key, disabled)
+            if is_active and search.list_removed_defaults(tree, merged, key):
                 candidates.append(key)
-        if len(candidates) > search.MAX_CANDIDATES:
-            return _Estimate(ValueUse(defaults, inactive=inactive, failed=candidates))
-        return _Estimate(ValueUse(defaults, inactive=inactive), candidates, expected)
+            continue
+        if is_under_any_key(key, hidden):
+            continue
+        is_disabled = is_under_any_key(key, disabled)
+        is_overridden = get_at_path(merged, key) != setting.value
+        if reads.has_setting(key):
+            # A block that only a condition tests is a switch, whose amounts go nowhere.
+            is_active = reads.has_value(key) and not (is_disabled or is_overridden)
+            if is_active and _is_users_amount(setting, chart, tree):
+                expected.append(setting)
+            continue
+        if is_disabled and (outer := _find_unindented_key(setting, settings, tree, reads)):
+            is_disabled = is_under_any_key(outer, disabled)
+        if is_disabled or is_overridden:
+            inactive.append(key)
+        else:
+            candidates.append(key)
+    if len(candidates) > search.MAX_CANDIDATES:
+        return _Estimate(ValueUse(inactive=inactive, failed=candidates))
+    return _Estimate(ValueUse(inactive=inactive), candidates, expected)
+
+
+def _estimate_mappings(
+    mappings: Sequence[FieldPath], tree: ChartTree, merged: HelmValues
+) -> SurvivingDefaults:
+    """Return the defaults below the empty mappings of the components that may have output."""
+    # Most empty mappings are a chart's own placeholders, and have nothing below them.
+    filled = [key for key in mappings if get_at_path(merged, key)]
+    if not filled:
+        return {}
+    absent = {*search.list_disabled_keys(tree, merged), *search.list_hidden_keys(tree, merged)}
+    active = (key for key in filled if not is_under_any_key(key, absent))
+    return find_surviving_defaults(active, merged, coalesce_values(tree, {}))
+
+
+def _confirm_estimate(loaded: LoadedRelease, estimate: _Estimate) -> TrialTask[ValueUse]:
+    use = estimate.use
+    if estimate.candidates:
+        result = yield from search.confirm_unread(loaded, estimate.candidates)
+        use = use._replace(unread=result.unread, failed=result.failed)
+    empty = yield from confirm_kept_defaults(loaded, estimate.surviving)
+    return use._replace(empty=empty)
 
 
 def _is_users_amount(setting: Setting, chart: ChartSpec, tree: ChartTree) -> bool:

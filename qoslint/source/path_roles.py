@@ -71,9 +71,16 @@ def find_ambiguous_role(directory: str) -> PathRole | None:
 def find_example_name(file: str) -> PathRole | None:
     """Return the role of a file such as `values-example.yaml`, or None for any other name."""
     entry = _load_table()["example"]
-    if set(re.split(r"[._-]", file.rpartition("/")[2])).isdisjoint(entry["words"]):
+    words = set(re.split(r"[._-]", file.rpartition("/")[2]))
+    if words.isdisjoint(entry["words"]) and not is_values_template(file):
         return None
     return PathRole("example", entry["reason"], file)
+
+
+def is_values_template(file: str) -> bool:
+    """Return whether a file is named like `values.template.yaml`, a form to copy and fill in."""
+    stem, _, suffix = file.rpartition("/")[2].rpartition(".")
+    return suffix in ("yaml", "yml") and stem in _load_table()["example"]["stems"]
 
 
 def is_vendored(file: str) -> bool:

@@ -308,7 +308,7 @@ class GapCause(StrEnum):
 
 
 MISSING_SEPARATOR = "Objects have no `---` between them"
-"""How the error for a change or a pipe starts."""
+"""How the error for a change, a deployed chart or a pipe starts."""
 
 _DESCRIPTIONS: Mapping[GapCause, str] = {
     GapCause.REMOTE: "remote source, not downloaded",
@@ -397,6 +397,8 @@ class Gap:
     """The files and directories that are unchecked because the subject is."""
     lost_objects: tuple[LostObject, ...] = ()
     """For `GapCause.JOINED_OUTPUT`, the objects that are not applied."""
+    missing_objects: tuple[tuple[str, LostObject], ...] = ()
+    """Those of `lost_objects` that a release is left without, each after its API group."""
     is_unfetchable: bool = False
     """For `GapCause.REMOTE`, whether `qoslint fetch` has nothing left to try."""
     is_broken: bool = False

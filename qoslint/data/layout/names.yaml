@@ -6,6 +6,7 @@
   directories: [demos, doc, docs, example, examples, sample, samples, skeleton]
   ambiguous: [demo, hack, tutorials]
   words: [example, examples, sample, samples]
+  stems: [values.template, values.tmpl, values.tpl]
 
 # `legacy` is not listed, because such a directory is often still deployed.
 - role: retired

@@ -9,11 +9,13 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Hashable, Iterator
 
+from qoslint.core.span import FieldPath
 from qoslint.discovery.targets import TargetStatus
 from qoslint.gate.comparing.comparison import ComparedRevisions
 from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
 from qoslint.renderers.errors import RenderError
+from qoslint.renderers.helm.value_use.empty_mappings import list_empty_mappings
 from qoslint.renderers.helm.value_use.settings import iter_layer_settings, iter_release_settings
 from qoslint.renderers.records import ChartSpec, ValuesLayer
 from qoslint.source.files.paths import is_under_templates
@@ -58,9 +60,13 @@ def _collect_settings(target: TargetStatus, state: ProjectState) -> set[Hashable
         return None
     try:
         settings = list(iter_release_settings(chart))
+        defaults: list[tuple[ValuesLayer, FieldPath]] = []
         for file in set(_iter_own_files(target)).intersection(target.inputs):
             if posixpath.basename(file) == "values.yaml":
-                settings += iter_layer_settings(ValuesLayer(file, state.read_text(file) or ""))
+                layer = ValuesLayer(file, state.read_text(file) or "")
+                settings += iter_layer_settings(layer)
+                defaults.append((layer, ()))
+        mappings = {item.key for item in list_empty_mappings(chart, defaults)}
     except RenderError:
         return None
-    return {(item.key, item.value) for item in settings}
+    return {(item.key, item.value) for item in settings} | mappings

@@ -1,109 +1,136 @@
-"""The pods that a chart without a deployer has, and the environments that they are in."""
+"""The values files and the Kubernetes version with which a chart is rendered."""
+
+import json
 
 import pytest
+from click.testing import CliRunner
 
-from tests.scenarios.inputs.builders import CHART, POD, list_pods, list_rules, sized_pod
+from qoslint.cli.main import cli
 
 pytestmark = pytest.mark.slow
 
-VALUES = "resources: {requests: {memory: 2Gi}}\n"
-"""Values that get the pod of `CHART` rejected."""
-TERRAFORM = """\
-resource "helm_release" "main" {
-  repository = "https://charts.example"
-  chart      = %s
-  values     = [file("${path.module}/values/prod.yaml")]
+POD = """\
+apiVersion: v1
+kind: Pod
+metadata: {name: "web-%s", namespace: shop}
+spec:
+  containers: [{name: app, image: app, resources: {requests: {memory: 1Gi}}}]
+"""
+CHART = {
+    "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+    "web/values.yaml": "size: default\nhost: a\n",
+    "web/templates/pod.yaml": POD % '{{ required "no size" .Values.size }}',
 }
+FORM = "size: form\nresources: {requests: {cpu: 1}}\n"
+APPLICATION = """\
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: web, namespace: argocd}
+spec:
+  source: {repoURL: "https://git.example/fleet.git", path: web, helm: {valueFiles: [%s]}}
+  destination: {%s, namespace: shop}
 """
-SKAFFOLD = """\
-apiVersion: skaffold/v4beta11
-kind: Config
-manifests:
-  helm:
-    releases:
-    - name: main
-      remoteChart: acme/%s
-      valuesFiles: [values/prod.yaml]
-"""
-HELMFILE = """\
-releases:
-  - name: {{ .Environment.Name }}
-    chart: acme/%s
-    values:
-      - values/prod.yaml
-"""
-KUSTOMIZATION = """\
-helmCharts:
-  - {name: %s, repo: "https://charts.example", version: 1.0.0, valuesFile: values/prod.yaml}
-"""
-RELEASES = {
-    "main.tf": TERRAFORM % '"%s"',
-    "skaffold.yaml": SKAFFOLD,
-    "helmfile.yaml.gotmpl": HELMFILE,
-    "kustomization.yaml": KUSTOMIZATION,
-}
 
 
-def is_paired_with_local_chart(repository, files):
-    repository.write({**CHART, "infra/values/prod.yaml": VALUES, **files})
-    clusters = repository.facts()["clusters"]
-    return any(not pod["admitted"] for cluster in clusters for pod in cluster["pods"])
+@pytest.fixture
+def run(repository, monkeypatch):
+    monkeypatch.chdir(repository.root)
+    return lambda *arguments: CliRunner().invoke(cli, arguments, catch_exceptions=False).stdout
 
 
-@pytest.mark.parametrize("file", RELEASES)
-@pytest.mark.parametrize(("name", "expected"), [("redis", False), ("web", True)])
-def test_values_file_goes_only_to_a_chart_of_the_stated_name(repository, file, name, expected):
-    files = {f"infra/{file}": RELEASES[file] % name}
-    assert is_paired_with_local_chart(repository, files) is expected
-
-
-@pytest.mark.parametrize("file", ["skaffold.yaml", "helmfile.yaml.gotmpl"])
-@pytest.mark.parametrize(("name", "expected"), [("redis", False), ("web", True)])
-def test_comment_after_the_name_of_a_chart_changes_nothing(repository, file, name, expected):
-    files = {f"infra/{file}": RELEASES[file] % f"{name} # pinned"}
-    assert is_paired_with_local_chart(repository, files) is expected
-
-
-def test_release_without_a_stated_name_keeps_every_chart_a_candidate(repository):
-    files = {"infra/a.tf": TERRAFORM % '"redis"', "infra/b.tf": TERRAFORM % "var.chart"}
-    assert is_paired_with_local_chart(repository, files)
-
-
-def test_last_words_of_the_name_of_a_chart_are_no_environment(repository):
-    files = {}
-    for name in ("cart", "mail"):
-        chart = f"charts/shop-{name}"
-        template = POD % ("", "{{ toJson .Values.NAME.resources }}".replace("NAME", name))
-        files[f"{chart}/Chart.yaml"] = f"{{apiVersion: v2, name: shop-{name}, version: 1.0.0}}"
-        files[f"{chart}/templates/pod.yaml"] = template.replace("name: web", f"name: {name}")
-        files[f"{chart}/values.yaml"] = f"{name}: {{resources: {{}}}}"
-        for environment in ("north", "south"):
-            files[f"environments/{environment}/{name}.yaml"] = f"{name}:\n  {VALUES}"
-    expected = dict.fromkeys(("default", "north", "south"), "cart mail")
-    assert list_pods(repository.write(files)) == expected
+def list_pods(run):
+    pods = json.loads(run("pods", "-o", "json"))["pods"]
+    return {pod["cluster"]: pod["name"] for pod in pods if pod["name"].startswith("web-")}
 
 
 @pytest.mark.parametrize(
-    ("config", "expected"),
+    "file",
     [
-        ("charts: [{path: tests/chart, environments: {prod: {}}}]", ["QOS201"]),
-        ("{}", []),
+        "web/values.template.yaml",
+        "web/values.tmpl.yml",
+        "web/values.tpl.yaml",
+        "web/env/values.template.yaml",
+        "values.template.yaml",
     ],
-    ids=["listed", "not listed"],
 )
-def test_chart_in_a_skipped_directory_is_checked_if_it_is_listed(repository, config, expected):
-    files = {f"tests/{file}": text for file, text in CHART.items()}
-    files["tests/chart/values.yaml"] = "resources: {requests: {cpu: 2}, limits: {cpu: 1}}"
-    repository.write({**files, ".qoslint.yaml": config, "app/db.yaml": sized_pod("db")})
-    assert list_rules(repository) == expected
+def test_values_template_is_left_out_as_an_example(repository, run, file):
+    repository.write(CHART | {file: FORM, "web/values-prod.yaml": "host: b"})
+    assert list_pods(run) == {"prod": "web-default"}
+    assert "its path suggests an example" in " ".join(run("check", "-v").split())
+    assert file.rpartition("/")[2] not in run("init")
 
 
 @pytest.mark.parametrize(
-    ("events", "expected"),
-    [("crd-install", "web"), ("pre-install,crd-install", "web"), ("pre-install", "hook web")],
+    "files",
+    [
+        pytest.param({"web/values-prod.template.yaml": FORM}, id="environment"),
+        pytest.param(
+            {"app.yaml": APPLICATION % ("values.template.yaml", "name: prod")}, id="deployer"
+        ),
+        pytest.param(
+            {
+                ".qoslint.yaml": "charts:\n"
+                "  - {path: web, environments: {prod: {values: [values.template.yaml]}}}"
+            },
+            id="charts",
+        ),
+    ],
 )
-@pytest.mark.usefixtures("each_renderer")
-def test_hook_of_an_unknown_type_has_no_pod(repository, events, expected):
-    hook = POD % (f", annotations: {{helm.sh/hook: '{events}'}}", "{}")
-    repository.write({**CHART, "chart/templates/hook.yaml": hook.replace("web", "hook")})
-    assert list_pods(repository) == {"default": expected}
+def test_values_template_of_an_environment_is_used(repository, run, files):
+    repository.write(CHART | {"web/values.template.yaml": FORM} | files)
+    assert list_pods(run) == {"prod": "web-form"}
+
+
+@pytest.mark.parametrize(("defaults", "name"), [("size: own", "web-own"), ("", "web-form")])
+def test_values_template_is_tried_only_if_nothing_else_renders(repository, run, defaults, name):
+    repository.write(CHART | {"web/values.yaml": defaults, "web/values.template.yaml": FORM})
+    assert list(list_pods(run).values()) == [name]
+
+
+CLUSTER_SECRET = """\
+apiVersion: v1
+kind: Secret
+metadata: {name: prod, namespace: argocd, labels: {argocd.argoproj.io/secret-type: cluster}}
+stringData: {name: prod, server: "https://prod.example"}
+"""
+
+
+@pytest.mark.parametrize(
+    ("file", "destination", "entry", "expected"),
+    [
+        pytest.param("argo/web.yaml", "name: prod", "", {"prod": "web-32"}, id="outside paths"),
+        pytest.param("lab/web.yaml", "name: prod", "", {"prod": "web-32"}, id="in other paths"),
+        pytest.param(
+            "argo/web.yaml", "server: 'https://prod.example'", "", {"prod": "web-32"}, id="server"
+        ),
+        pytest.param(
+            "argo/web.yaml",
+            "name: prod",
+            "destination: 'https://prod.example'",
+            {"prod": "web-32"},
+            id="entry with the server",
+        ),
+        pytest.param(
+            "lab/prod/web.yaml",
+            "server: 'https://kubernetes.default.svc'",
+            "",
+            {"lab": "web-35"},
+            id="directory with the name of another cluster",
+        ),
+    ],
+)
+def test_chart_gets_the_version_of_its_cluster(repository, run, file, destination, entry, expected):
+    config = (
+        "clusters:\n"
+        "  - {name: lab, kubernetes: '1.35', paths: [lab]}\n"
+        f"  - {{name: prod, kubernetes: '1.32', paths: [tools], {entry}}}\n"
+    )
+    files = {
+        ".qoslint.yaml": config,
+        "web/templates/pod.yaml": POD % "{{ .Capabilities.KubeVersion.Minor }}",
+        "lab/secret.yaml": CLUSTER_SECRET,
+        "tools/pod.yaml": POD.replace("web-%s", "tool"),
+        file: APPLICATION % ("", destination),
+    }
+    repository.write(CHART | files)
+    assert list_pods(run) == expected

@@ -1,0 +1,127 @@
+"""The empty mappings in Helm values that leave a chart's requests or limits in force.
+
+Helm merges mappings (`CoalesceValues`), so `{}` removes nothing:
+
+    values.yaml        resources: {limits: {cpu: 100m}}
+    values-lab.yaml    resources: {limits: {}}              the pod keeps its limit of 100m
+
+The values show which defaults survive. A render with sentinels shows which of them reach a pod.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain
+from typing import TypeAlias
+
+from qoslint.core.fields import as_mapping
+from qoslint.core.run_cache import cache_for_run
+from qoslint.core.span import FieldPath, get_at_path, walk_fields
+from qoslint.renderers.helm.rendering import collect_templates
+from qoslint.renderers.helm.resource_settings import RESOURCE_SECTIONS, is_resources_key
+from qoslint.renderers.helm.sourcemap.sentinel_renders import LoadedRelease
+from qoslint.renderers.helm.sourcemap.sentinels import ValueSentinel, create_sentinels, find_tokens
+from qoslint.renderers.helm.sourcemap.trials import TrialOutput, TrialTask
+from qoslint.renderers.helm.value_use.settings import Setting
+from qoslint.renderers.helm.value_use.suggestions import is_container_amount
+from qoslint.renderers.helm.values import (
+    HelmValues,
+    build_release_values,
+    merge_layers,
+    split_layers,
+)
+from qoslint.renderers.parsing import get_kind, is_setting_path
+from qoslint.renderers.records import ChartSpec, UnreadKey, ValuesLayer
+from qoslint.source.document import parse_valid_documents
+
+SurvivingDefaults: TypeAlias = Mapping[FieldPath, Sequence[FieldPath]]
+"""For the key of each empty mapping, the keys of the default amounts below it."""
+
+_RELEASE_KINDS = frozenset({"Application", "ApplicationSet", "HelmRelease"})
+"""The kinds that only pass amounts on to another chart, which may not read them."""
+
+
+def list_empty_mappings(
+    chart: ChartSpec, defaults: Iterable[tuple[ValuesLayer, FieldPath]]
+) -> list[Setting]:
+    """Return each `resources: {}`, `requests: {}` and `limits: {}` that no later source sets.
+
+    `defaults` are the values of the repository's own charts, each with its key in the release.
+    A later source would also replace a null, so nothing could be done at the earlier mapping.
+
+    Raises:
+        RenderError: A layer or parameter is invalid.
+    """
+    found: list[Setting] = []
+    for layer, prefix in (*defaults, *((layer, ()) for layer in chart.layers)):
+        for document in split_layers([layer]):
+            if found:
+                values = merge_layers([document])
+                found = [item for item in found if not _has_key(values, prefix, item.key)]
+            for key in _list_empty_keys(document):
+                found.append(Setting((*prefix, *key), {}, document, len(prefix)))
+    parameters = build_release_values((), chart.parameters, chart.directory)
+    return [item for item in found if not _has_key(parameters, (), item.key)]
+
+
+@cache_for_run(maxsize=1024)  # The releases of a chart share its defaults.
+def _list_empty_keys(layer: ValuesLayer) -> list[FieldPath]:
+    keys = []
+    for key, value in walk_fields(merge_layers([layer])):
+        if value == {} and (key[-1] in RESOURCE_SECTIONS or is_resources_key(key)):
+            keys.append(key)
+    # A mapping that is empty only because the deployer drops its nulls has another finding.
+    emptied = {key[:-1] for key in layer.omitted}
+    return [key for key in keys if key not in emptied]
+
+
+def _has_key(values: HelmValues, prefix: FieldPath, key: FieldPath) -> bool:
+    """Return whether the values of the chart at `prefix` list a key of the release."""
+    if key[: len(prefix)] != prefix:
+        return False
+    return key[-1] in as_mapping(get_at_path(values, key[len(prefix) : -1]))
+
+
+def find_surviving_defaults(
+    mappings: Iterable[FieldPath], merged: HelmValues, defaults: HelmValues
+) -> SurvivingDefaults:
+    """Return the amounts below each empty mapping that the release has from `defaults`."""
+    surviving: dict[FieldPath, list[FieldPath]] = {}
+    for mapping in mappings:
+        for key, value in walk_fields(get_at_path(merged, mapping), mapping):
+            is_amount = is_container_amount(key) and isinstance(value, str | int | float)
+            if is_amount and value and get_at_path(defaults, key) == value:
+                surviving.setdefault(mapping, []).append(key)
+    return surviving
+
+
+def confirm_kept_defaults(
+    loaded: LoadedRelease, surviving: SurvivingDefaults
+) -> TrialTask[list[UnreadKey]]:
+    """Return the empty mappings with a default that reaches a pod."""
+    replacements = create_sentinels(loaded.merged, chain(*surviving.values()))
+    tokens: set[str] = set()
+    for render in (yield from loaded.render_sentinels(replacements)):
+        tokens.update(_iter_tokens_in_pods(loaded, render.templates))
+    in_pods = {item.key: str(item.original) for item in replacements if item.token in tokens}
+    confirmed = [mapping for mapping, keys in surviving.items() if in_pods.keys() & keys]
+
+    # A template that reads `.Values.resources.limits.cpu` fails without the mapping.
+    nulls = [ValueSentinel(mapping, None, "", {}) for mapping in confirmed]
+    results = []
+    for group, output in (yield from loaded.bisect(nulls, is_final=bool)):
+        for mapping in (item.key for item in group):
+            kept = tuple((key, in_pods[key]) for key in surviving[mapping] if key in in_pods)
+            results.append(UnreadKey(mapping, mapping, kept=kept, is_required=not output))
+    return results
+
+
+def _iter_tokens_in_pods(loaded: LoadedRelease, output: TrialOutput) -> Iterator[str]:
+    """Yield the tokens in requests and limits. An operator's custom resource has those too."""
+    for template in collect_templates(loaded.prepared, output):
+        for document in parse_valid_documents(template.name, template.text):
+            if get_kind(document.data) in _RELEASE_KINDS:
+                continue
+            for path, value in walk_fields(document.data):
+                if is_setting_path(path):
+                    yield from find_tokens(value)

@@ -36,6 +36,7 @@ from qoslint.renderers.helm.rendering import get_runner
 from qoslint.renderers.records import HelmRenderer
 from qoslint.renderers.secrets import iter_scalars
 from qoslint.source.files.urls import iter_logins
+from qoslint.source.syntax.json_text import dump_json
 
 _Item = TypeVar("_Item")
 _Result = TypeVar("_Result")
@@ -288,7 +289,7 @@ def _encode_string_maps(
         value = get_field(data, *path)
         # Each map costs a subchart, so a map that no template names is left out.
         if path[-1] in templates and value == as_string_map(value):
-            yield path, json.dumps(value, ensure_ascii=False)
+            yield path, dump_json(value)
 
 
 def _split_into_batches(jobs: Iterable[_Job]) -> list[list[_Job]]:

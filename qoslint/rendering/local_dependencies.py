@@ -8,7 +8,6 @@ Renderers get a Chart.yaml in which such a dependency has a `file://` repository
 
 from __future__ import annotations
 
-import json
 import posixpath
 from collections.abc import Mapping
 
@@ -23,6 +22,7 @@ from qoslint.remote.references import RemoteChart
 from qoslint.renderers.helm.charts import FILE_SCHEME, MAX_CHARTS
 from qoslint.source.document import parse_valid_documents
 from qoslint.source.locations import find_field_line
+from qoslint.source.syntax.json_text import dump_json
 
 DEPENDENCY_FILES = ("Chart.yaml", "requirements.yaml")
 
@@ -54,4 +54,4 @@ def redirect_dependencies(file: str, remotes: Mapping[str, str], read: ReadText)
     # Editing keeps the line numbers for findings, but does not work for YAML aliases.
     edited, expected = "\n".join(lines), {**metadata, "dependencies": entries}
     is_exact = [item.data for item in parse_valid_documents(file, edited)] == [expected]
-    return edited if is_exact else json.dumps(expected)
+    return edited if is_exact else dump_json(expected)

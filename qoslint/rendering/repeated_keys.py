@@ -7,7 +7,6 @@ with Kustomize's library, which stops with "mapping key already defined" (`Build
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterable, Iterator
 
@@ -24,6 +23,7 @@ from qoslint.rendering.context import RenderContext
 from qoslint.rendering.post_rendering import kustomize_texts
 from qoslint.source.document import Document, Source, parse_documents
 from qoslint.source.locations import find_repeated_keys
+from qoslint.source.syntax.json_text import dump_json
 from qoslint.source.syntax.loader import AliasBudget
 
 _CAUSE = HelmCause("Flux refuses the output")
@@ -73,7 +73,7 @@ def _is_repaired(target: RenderTarget, output: Iterable[Document], context: Rend
     for document in output:
         # Any other repeated key is not qoslint's to judge.
         is_asked = any(_iter_refused_keys(document, context))
-        texts.append(document.text if is_asked else json.dumps(document.data))
+        texts.append(document.text if is_asked else dump_json(document.data))
     try:
         kustomize_texts(texts, target.post_renderers[0], context.renderers.kustomize)
     except RenderError as error:

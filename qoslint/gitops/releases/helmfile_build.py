@@ -6,7 +6,6 @@ qoslint then renders each release itself, so that findings point into the values
 
 from __future__ import annotations
 
-import json
 import os
 import posixpath
 import re
@@ -21,6 +20,7 @@ from qoslint.core.system.scratch import ScratchDirectory
 from qoslint.core.text import truncate_start
 from qoslint.renderers.helm.values import merge_maps
 from qoslint.source.document import load_yaml, parse_valid_documents
+from qoslint.source.syntax.json_text import dump_json
 from qoslint.source.syntax.loader import YamlError
 
 DEFAULT_ENVIRONMENT = "default"
@@ -158,7 +158,7 @@ def trace_values(template: str, values: Fields) -> str:
     for index, line in enumerate(template.split("\n")):
         if index in traced:
             path = traced[index]
-            value = "" if path in parents else json.dumps(get_field(values, *path))
+            value = "" if path in parents else dump_json(get_field(values, *path))
             lines.append(f"{line.partition(':')[0]}: {value}")
         else:
             lines.append("")

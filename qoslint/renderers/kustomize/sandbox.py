@@ -24,7 +24,6 @@ from qoslint.core.span import FieldPath
 from qoslint.core.system.scratch import ScratchDirectory
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.kustomize.documents import (
-    dump_document,
     read_checkout_file,
 )
 from qoslint.renderers.kustomize.inputs import BuildInputs, FetchedInput, Omission
@@ -37,6 +36,7 @@ from qoslint.renderers.kustomize.unknown_fields import drop_unknown_fields
 from qoslint.renderers.records import Overlay
 from qoslint.source.document import InvalidDocument, parse_all_documents, parse_valid_documents
 from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
+from qoslint.source.syntax.json_text import dump_json
 
 _PLACEHOLDERS_FILE = f"placeholders-{uuid4().hex}.yaml"
 """Random, so that no repository file can have this name."""
@@ -112,7 +112,7 @@ class BuildSandbox:
         self._remove_unverified_kustomizations()
         self._write_plugin_configs(texts, markers)
         for file, kustomization in self._edit_kustomizations(texts, additions, markers).items():
-            self._write_text(file, dump_document(normalize_inline_configs(kustomization)))
+            self._write_text(file, dump_json(normalize_inline_configs(kustomization)))
 
     def _copy_fetched(self, item: FetchedInput) -> None:
         if item.build_path == item.path:
@@ -167,7 +167,7 @@ class BuildSandbox:
         if self._placeholders:
             file = next(iter(self._omissions))
             path = posixpath.join(posixpath.dirname(file), _PLACEHOLDERS_FILE)
-            self._write_text(path, "\n---\n".join(map(dump_document, self._placeholders)))
+            self._write_text(path, "\n---\n".join(map(dump_json, self._placeholders)))
             contents[file] = merge_additions(contents[file], {"resources": [_PLACEHOLDERS_FILE]})
         for file in {marker.file for marker in markers} & contents.keys():
             contents[file] = insert_markers(contents[file], file, markers)

@@ -1,10 +1,11 @@
-"""JSON parsing. Unlike the YAML parser, it accepts escaped surrogates and long keys."""
+"""Reading and writing JSON. Unlike YAML, JSON allows escaped surrogates and long keys."""
 
 from __future__ import annotations
 
 import json
 import math
 import re
+from collections.abc import Callable
 from typing import NamedTuple
 
 from qoslint.k8s.gocompat.integers import MIN_INT64
@@ -16,6 +17,7 @@ _ESCAPE = re.compile(
     r"(?P<pair>\\u[dD][89abAB][0-9a-fA-F]{2}\\u[dD][c-fC-F][0-9a-fA-F]{2})"
     r"|(?P<lone>\\u[dD][89a-fA-F][0-9a-fA-F]{2})|\\."
 )
+_SPECIAL_IN_YAML = re.compile("[\x7f-\x9f\u2028\u2029\ud800-\udfff\ufeff\ufffe\uffff]")
 
 
 class ParsedJson(NamedTuple):
@@ -55,6 +57,18 @@ def parse_json_string(text: str) -> str | None:
     except (ValueError, RecursionError):
         return None
     return value if isinstance(value, str) else None
+
+
+def dump_json(
+    data: object, *, indent: int | None = None, default: Callable[[object], object] | None = None
+) -> str:
+    """Return JSON that has the same value for a YAML parser. The options are those of `json.dumps`.
+
+    Use this for any text that Helm or Kustomize reads. `json.dumps` writes an emoji as a pair of
+    escaped surrogates, which is invalid both in YAML and in a string of a Go template.
+    """
+    text = json.dumps(data, ensure_ascii=False, indent=indent, default=default)
+    return _SPECIAL_IN_YAML.sub(lambda match: f"\\u{ord(match[0]):04x}", text)
 
 
 def is_within_limits(value: object, max_depth: int, max_nodes: int) -> bool:

@@ -14,7 +14,6 @@ of the output come last, a few at a time.
 
 from __future__ import annotations
 
-import json
 import re
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
@@ -30,6 +29,7 @@ from qoslint.source.document import Document, try_load_yaml
 from qoslint.source.edit.replacements import apply_splices
 from qoslint.source.edit.splices import Splice
 from qoslint.source.locations import locate_field, locate_fields
+from qoslint.source.syntax.json_text import dump_json
 
 _ANCHOR = re.compile(r"&[^\s,\[\]{}]+\s+")
 _SENTINEL = re.compile(r"zq(\d{5})x|\b(173\d{7})\b")
@@ -86,7 +86,7 @@ def insert_sentinels(
             result[buffer.file] = apply_splices(texts[buffer.file], disjoint)
         else:
             source, path = buffer.parent
-            replacement = json.dumps(apply_splices(buffer.text, disjoint))
+            replacement = dump_json(apply_splices(buffer.text, disjoint))
             splices[_get_buffer(source)].append(_splice_scalar(source.document, path, replacement))
     return result
 
@@ -133,7 +133,7 @@ def _splice_leaves(document: Document, sentinels: Mapping[InputLeaf, EditValue])
 
 
 def _format_sentinel(value: object, sentinel: EditValue) -> str:
-    text = json.dumps(sentinel)
+    text = dump_json(sentinel)
     if isinstance(value, dict):
         return f"{{{text}: {text}}}"
     return f"[{text}]" if isinstance(value, list) else text

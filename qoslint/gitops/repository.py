@@ -11,7 +11,7 @@ from __future__ import annotations
 import posixpath
 import re
 from bisect import bisect_left
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from types import MappingProxyType
 from typing import NamedTuple, TypeAlias
@@ -107,6 +107,8 @@ class LocalRepository(NamedTuple):
     """A function from the name of a config management plugin to its command, or "" if unknown."""
     list_mount: Callable[[str], Sequence[str]] = lambda _: ()
     """A function from the id of a remote source to its sorted files, which `files` omits."""
+    list_symlinks: Callable[[str], Collection[str]] = lambda _: ()
+    """A function from a directory to the relative paths of the symlinks under it."""
     is_ignored: Callable[[str], bool] = lambda _: False
     """Whether Git ignores a path."""
     is_untracked: Callable[[str], bool] = lambda _: False

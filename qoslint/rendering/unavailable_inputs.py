@@ -7,18 +7,19 @@ from collections.abc import Iterator
 from qoslint.core.results.verdicts import Fault
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.charts import iter_declared_dependencies
+from qoslint.renderers.kustomize.inputs import DIRECTORY_ROLES
 from qoslint.renderers.kustomize.missing_files import find_stubbable_files
 from qoslint.renderers.records import ChartSpec, Overlay
 from qoslint.renderers.target import RenderTarget
 from qoslint.rendering.checkout import Checkout
 from qoslint.source.files.availability import UnavailablePath, explain_unavailable, find_stand_in
-from qoslint.source.files.worktree import WorkTree
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES, WorkTree
 
 
 def blame_unavailable_input(
     target: RenderTarget, error: RenderError, checkout: Checkout, tree: WorkTree
 ) -> RenderError:
-    """Return an error about the input that this clone lacks, if there is one, or else `error`."""
+    """Return an error about what this clone or a listed directory lacks, or else `error`."""
     if error.remote:
         return error
     suspects = (
@@ -26,7 +27,23 @@ def blame_unavailable_input(
     )
     if path := explain_unavailable(tree, suspects):
         return build_unavailable_error(path, error.file, error.line)
-    return error
+    return _describe_directory(target, error, checkout, tree) if error.missing_file else error
+
+
+def _describe_directory(
+    target: RenderTarget, error: RenderError, checkout: Checkout, tree: WorkTree
+) -> RenderError:
+    """Reword an error if its missing file is a directory, which only the build's copy lacks."""
+    path = tree.resolve(error.missing_file)
+    if not (path and tree.is_directory(path) and isinstance(target.spec, Overlay)):
+        return error
+    if checkout.find_inputs(target.spec).files.get(error.missing_file) not in DIRECTORY_ROLES:
+        message = f"'{error.missing_file}' is a directory, but this entry needs a file"
+    elif any(checkout.hash_file(f"{path}/{name}") for name in KUSTOMIZATION_FILE_NAMES):
+        message = f"directory '{error.missing_file}' has no valid kustomization.yaml"
+    else:
+        message = f"directory '{error.missing_file}' has no kustomization.yaml"
+    return error.reword(message)
 
 
 def build_unavailable_error(path: UnavailablePath, file: str, line: int) -> RenderError:

@@ -3,6 +3,7 @@
 A file with a deployer that no target reads is either applied by hand, or not at all:
 
     apps/web/ks.yaml         omitted: the deployed apps/kustomization.yaml does not list it
+    clusters/eu/old.yaml     omitted: clusters/eu/kustomization.yaml does not list it
     examples/app.yaml        left out, because of the name `examples`
     apps/docs/app.yaml       active despite `docs`: the path is shaped like apps/web/app.yaml
 
@@ -14,7 +15,7 @@ from __future__ import annotations
 
 import posixpath
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from enum import StrEnum
 from typing import NamedTuple
 
@@ -23,13 +24,15 @@ from qoslint.discovery.inference.flux_clusters import (
     find_components,
     find_synced_directory,
     is_bootstrap,
+    is_cluster_bootstrap,
 )
 from qoslint.discovery.inference.roots import CLUSTER_DIRECTORY, Entries, Target
-from qoslint.discovery.inference.variants import VariantIndex
+from qoslint.discovery.inference.variants import SHARED_NAMES, VariantIndex
 from qoslint.renderers.records import Overlay
 from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
 from qoslint.source.files.paths import find_enclosing, is_under_any, iter_parents
+from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 from qoslint.source.path_roles import SAMPLE_ROLES, PathRole
 
 _UNUSED_REASON = "it deploys only its own directory, and no cluster refers to it"
@@ -61,14 +64,24 @@ class EntryPoints(NamedTuple):
 
     active: Entries
     unused: Mapping[Route, UnusedEntry]
+    dormant: Entries
+    """The omitted files of each cluster that has no Flux Kustomization left. The cluster stays."""
+    assumed_builds: frozenset[str]
+    """The directories of the clusters without a bootstrap whose kustomization omits a file."""
 
 
 def select_entry_points(
-    entries: Entries, parents: Mapping[Route, Sequence[Route]], variants: VariantIndex
+    entries: Entries,
+    parents: Mapping[Route, Sequence[Route]],
+    variants: VariantIndex,
+    kustomizations: Container[str],
+    failed_inputs: Container[str],
 ) -> EntryPoints:
     """Decide which of the files that no target reads are applied.
 
     `parents` has, for each file that a failed build would have deployed, the routes of such builds.
+    `kustomizations` are the directories with a valid kustomization, and `failed_inputs` are the
+    files that any failed build would have read.
     """
     unused: dict[Route, UnusedEntry] = {}
 
@@ -83,7 +96,16 @@ def select_entry_points(
         unused[entry] = UnusedEntry(UnusedCause.GUESSED, reason)
     for entry in _find_unused_kustomizations(list_remaining(), variants):
         unused[entry] = UnusedEntry(UnusedCause.GUESSED, _UNUSED_REASON)
-    return EntryPoints(list_remaining(), unused)
+
+    omitted = _find_omitted_by_cluster(list_remaining(), kustomizations, failed_inputs)
+    for entry, directory in omitted.items():
+        unused[entry] = UnusedEntry(UnusedCause.OMITTED, directory=directory)
+    active, in_use = list_remaining(), set[str]()
+    for entry, targets in active.items():
+        if _name_kustomizations(targets):
+            in_use.update(iter_parents(entry.file))
+    dormant = {entry: entries[entry] for entry in omitted if omitted[entry] not in in_use}
+    return EntryPoints(active, unused, dormant, frozenset(omitted.values()))
 
 
 def _find_samples(entries: Entries, variants: VariantIndex) -> dict[Route, str]:
@@ -201,6 +223,40 @@ def _find_deciding_overlay(target: Target, entry: Route) -> str:
     if is_under_any([target.directory], entry.file) and not is_bootstrap(target):
         return ""
     return target.directory
+
+
+def _find_omitted_by_cluster(
+    entries: Entries, kustomizations: Container[str], failed_inputs: Container[str]
+) -> dict[Route, str]:
+    """Map each Flux file that the kustomization of `clusters/NAME` omits to that directory.
+
+    Flux is assumed to sync that directory if it has Flux Kustomizations, listed or not, and no
+    bootstrap in Git says what is synced instead.
+    """
+    directories: dict[Route, str] = {}
+    synced, bootstrapped = set(), set()
+    for entry, targets in entries.items():
+        match = CLUSTER_DIRECTORY.match(posixpath.dirname(entry.file))
+        if match and match[0] in kustomizations and match[1] not in SHARED_NAMES:
+            directories[entry] = match[0]
+            if is_cluster_bootstrap(targets, match[0]):
+                bootstrapped.add(match[0])
+            elif _name_kustomizations(targets):
+                synced.add(match[0])
+    synced -= bootstrapped
+
+    omitted = {}
+    for entry, directory in directories.items():
+        parent, name = posixpath.split(entry.file)
+        is_own = parent == directory and name in KUSTOMIZATION_FILE_NAMES
+        # A file that the kustomization lists is an entry point only if the build fails.
+        is_listed = is_own or entry.file in failed_inputs
+        deployers = {target.deployer for target in entries[entry]}
+        # Someone may apply a root Application by hand.
+        is_flux = "Kustomization" in deployers or deployers == {"HelmRelease"}
+        if directory in synced and is_flux and not is_listed:
+            omitted[entry] = directory
+    return omitted
 
 
 def _find_unused_kustomizations(entries: Entries, variants: VariantIndex) -> list[Route]:

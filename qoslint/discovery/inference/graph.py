@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import posixpath
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Container, Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 from types import MappingProxyType
 from typing import NamedTuple
@@ -119,9 +119,10 @@ class DeploymentGraph(NamedTuple):
     def drop_entry_directories(self, paths: Iterable[str]) -> PathSet:
         """Drop the paths that hold an entry point, which decides what is deployed there."""
         enclosing: set[str] = set()
-        for route, clusters in self.routes.items():
-            if clusters:
-                enclosing.update((".", *iter_parents(route.file)))
+        files = [route.file for route, clusters in self.routes.items() if clusters]
+        # An assumed bootstrap is an entry point too, even if its build lists no other.
+        for path in (*files, *(f"{directory}/" for directory in self.directories)):
+            enclosing.update((".", *iter_parents(path)))
         return PathSet.from_paths(set(paths) - enclosing)
 
     def resolve_destination(self, destination: str) -> str:
@@ -147,8 +148,12 @@ def build_graph(
     registered: Iterable[ArgoCluster],
     variants: VariantIndex,
     options: RenderOptions,
+    kustomizations: Container[str],
 ) -> DeploymentGraph:
-    """Assign each route of `targets` to clusters. `registered` comes from cluster Secrets."""
+    """Assign each route of `targets` to clusters.
+
+    `registered` comes from cluster Secrets. `kustomizations` are the directories with a valid one.
+    """
     entries: dict[Route, list[Target]] = defaultdict(list)
     deployments: dict[str, list[Route]] = {}
     for target in targets:
@@ -166,20 +171,26 @@ def build_graph(
             parents[entry] = routes
         elif entry.file not in failed.abandoned:
             candidates[entry] = group
-    active, unused = select_entry_points(candidates, parents, variants)
+    active, unused, dormant, assumed_builds = select_entry_points(
+        candidates, parents, variants, kustomizations, failed.readers
+    )
+    naming = {**active, **dormant}
 
     listed = frozenset(target.route for target in targets if target.listed.path)
     graph = DeploymentGraph(variants=variants, deployments=deployments, listed_routes=listed)
-    if any(map(_is_local_deployment, chain.from_iterable(active.values()))):
+    if any(map(_is_local_deployment, chain.from_iterable(naming.values()))):
         aliases = _index_servers(registered)
         graph = graph._replace(aliases=aliases, hub=aliases.get(IN_CLUSTER, IN_CLUSTER))
-        graph = _add_entry_points(graph, active, options.declared_clusters)
+        graph = _add_entry_points(graph, naming, options.declared_clusters)
+        routes = {entry: homes for entry, homes in graph.routes.items() if entry in active}
+        graph = graph._replace(routes=routes)
         graph = _add_destinations(graph, entries, parents, failed)
         homeless = (entry for entry in active if not graph.find_clusters(entry))
         graph = graph._replace(
             unused=dict.fromkeys(homeless, _NO_HOME) | dict(unused), failed_parents=parents
         )
-        graph = graph._replace(managed=PathSet.from_paths(_iter_managed(graph, targets)))
+        managed = assumed_builds.union(_iter_managed(graph, targets))
+        graph = graph._replace(managed=PathSet(managed))
     return graph._replace(configured=graph.drop_entry_directories(options.cluster_paths))
 
 

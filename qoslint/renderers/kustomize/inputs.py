@@ -61,7 +61,8 @@ _MAX_NAME_BYTES = 255
 _MAX_PATH_BYTES = 900
 """Leaves room for the temporary directory within the 1,024 bytes that macOS allows."""
 
-_DIRECTORY_ROLES = (InputRole.BASE, InputRole.COMPONENT, InputRole.PLUGIN_CONFIG)
+DIRECTORY_ROLES = (InputRole.BASE, InputRole.COMPONENT, InputRole.PLUGIN_CONFIG)
+"""The inputs that may be a directory with a kustomization."""
 _Locator: TypeAlias = Callable[[FieldPath], tuple[str, int]]
 
 
@@ -304,7 +305,7 @@ class _InputCollector:
         self, directory: str, reference: PathReference, locate: _Locator, can_edit: bool
     ) -> None:
         url, role, field = reference
-        source, path = parse_kustomize_url(url, can_be_directory=role in _DIRECTORY_ROLES)
+        source, path = parse_kustomize_url(url, can_be_directory=role in DIRECTORY_ROLES)
         content = self._read(path) if source.kind == "file" else self._load(path)[1]
         if can_edit and content is not None:
             # A generator uses the name of a file as its key.
@@ -340,7 +341,7 @@ class _InputCollector:
                 locate(reference.field),
             )
             return
-        if reference.role in _DIRECTORY_ROLES and self._load(path)[1] is not None:
+        if reference.role in DIRECTORY_ROLES and self._load(path)[1] is not None:
             self._visit_include(path, reference, locate)
         elif self.files.get(path) in (None, InputRole.DATA):
             # A file has the DATA role only if it has no other.

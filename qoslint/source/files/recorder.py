@@ -261,6 +261,7 @@ class RecordingTree(WorkTree):
         recorder.define_question("link", self._describe_link)
         recorder.define_question("directory", lambda path: str(tree.is_directory(path)))
         recorder.define_question("listing", self._identify_listing)
+        recorder.define_question("symlinks", lambda path: compute_digest(tree.list_symlinks(path)))
 
     def _describe_link(self, path: str) -> str:
         real = self._tree.resolve(path)
@@ -307,6 +308,11 @@ class RecordingTree(WorkTree):
         """Record the names of the files."""
         self._record("listing", directory)
         return self._tree.walk_through_links(directory)
+
+    def list_symlinks(self, directory: str) -> list[str]:
+        """Record the paths of the links."""
+        self._record("symlinks", directory)
+        return self._tree.list_symlinks(directory)
 
     def list_subdirectories(self, path: str) -> list[str]:
         """Record the names of the files."""

@@ -328,6 +328,8 @@ class WorkTree:
         self._resolved: dict[str, str | None] = {}
         self._directory_links: dict[str, dict[str, str]] = {}
         """For each walked directory, its links to directories and their resolved targets."""
+        self._symlinks: dict[str, list[str]] = {}
+        """For each walked directory, all its links."""
         self._read_cache: dict[str, bytes | SkipReason] = {}
         """Contents and failures by path. Both are usually requested several times."""
         self._cache_bytes_left = _MAX_CACHE_BYTES
@@ -387,7 +389,10 @@ class WorkTree:
             return
         entries: dict[str, ManifestFile | SkippedFile] = {}
         directory_links = self._directory_links[directory] = {}
+        symlinks = []
         for path, size in self._iter_sizes(directory):
+            if isinstance(size, Symlink):
+                symlinks.append(path)
             if size is None:
                 entries[path] = SkippedFile(path, SkipReason.UNREADABLE_DIRECTORY)
             elif isinstance(size, int):
@@ -399,6 +404,7 @@ class WorkTree:
                 entries[path] = self._classify_link(path)
             yield entries[path]
         self._walk_cache[directory] = entries
+        self._symlinks[directory] = symlinks
 
     @cached_property
     def _sorted_files(self) -> Sequence[tuple[str, int | Symlink]]:
@@ -464,6 +470,19 @@ class WorkTree:
                 if len(chain) <= _MAX_LINK_HOPS and not _is_loop(target, chain):
                     link_alias = alias_prefix + link.removeprefix(real_prefix)
                     pending.append(_LinkedDirectory(link_alias, target, chain))
+
+    def list_symlinks(self, directory: str) -> list[str]:
+        """Return the sorted paths of the symlinks under a directory, relative to that directory."""
+        source_id, inner = split_mount(directory)
+        if source_id:
+            mount = self._open_mount(source_id)
+            return mount.list_symlinks(inner) if mount else []
+        real = self.resolve(directory)
+        if real is None:
+            return []
+        if real not in self._symlinks:
+            list(self._walk_directory(real))
+        return [path.removeprefix(_to_prefix(real)) for path in self._symlinks[real]]
 
     def resolve(self, path: str) -> str | None:
         """Return a normalized relative path with its symlinks resolved. It need not exist.

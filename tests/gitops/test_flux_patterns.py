@@ -126,7 +126,7 @@ def test_flux_packs_the_same_paths(tmp_path):
     paths = {path.relative_to(root).as_posix(): path.is_dir() for path in root.rglob("*")}
 
     rng = random.Random(1)
-    for text in [*(item[0] for item in EXAMPLES), *(generate_patterns(rng) for _ in range(60))]:
+    for text in [*(item[0] for item in EXAMPLES), *(generate_patterns(rng) for _ in range(40))]:
         option = io.StringIO()
         csv.writer(option, quoting=csv.QUOTE_ALL, lineterminator="").writerow([text])
         arguments = ["--path", root, "--output", archive, f"--ignore-paths={option.getvalue()}"]

@@ -2,6 +2,7 @@
 
 import pytest
 
+from qoslint.core.results.findings import Severity
 from tests.scenarios.diff.builders import check, list_errors
 from tests.scenarios.inputs.builders import (
     REMOTES,
@@ -72,7 +73,8 @@ def get_failure(repository):
 def test_build_that_needs_a_symlink_fails(repository, files, links):
     [link] = links
     assert list_rules(write(repository, files, links)) == ["QOS901"]
-    assert f"needs the symlink '{link}', but Flux leaves" in get_failure(repository).message
+    [error] = [item for item in repository.check().findings if item.severity is Severity.ERROR]
+    assert f"needs the symlink '{link}', but Flux leaves" in error.message
 
 
 @pytest.mark.parametrize(
@@ -129,14 +131,18 @@ def test_component_behind_a_symlink_is_missing(repository, is_optional, rules):
 @pytest.mark.parametrize(
     ("spec", "links", "severities"),
     [
-        ("chart: live", {"live": "chart"}, ["error"]),
-        ("chart: chart, valuesFiles: [live.yaml]", {"live.yaml": "prod.yaml"}, ["error"]),
+        ("chart: live", {"live": "chart"}, [Severity.ERROR]),
+        ("chart: chart, valuesFiles: [live.yaml]", {"live.yaml": "prod.yaml"}, [Severity.ERROR]),
         (
             "chart: chart, valuesFiles: [live.yaml], ignoreMissingValuesFiles: true",
             {"live.yaml": "prod.yaml"},
             [],
         ),
-        ("chart: chart", {"chart/templates/mail.yaml": "../../common/mail.yaml"}, ["warning"]),
+        (
+            "chart: chart",
+            {"chart/templates/mail.yaml": "../../common/mail.yaml"},
+            [Severity.WARNING],
+        ),
         ("chart: chart", {"chart/README.md": "../prod.yaml"}, []),
     ],
     ids=["chart", "values", "optional values", "template", "other file"],
@@ -151,7 +157,7 @@ spec: {{chart: {{spec: {{{spec}, sourceRef: {{kind: GitRepository, name: flux-sy
     files = chart(sized_pod("db")) | {"apps/db.yaml": release, "prod.yaml": "size: 1"}
     findings = write(repository, files, links).check().findings
     failures = [item for item in findings if item.rule == "QOS901"]
-    assert [item.severity.name.lower() for item in failures] == severities
+    assert [item.severity for item in failures] == severities
     assert all("symlink" in item.message for item in failures)
 
 

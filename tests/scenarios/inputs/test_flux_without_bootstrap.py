@@ -91,6 +91,11 @@ def test_removing_the_last_entry_deploys_no_sibling(history, config, index):
     assert list_errors(history, "--staged") == []
 
 
+def test_empty_kustomization_still_fails_without_flux(repository):
+    repository.write({INDEX: "resources:", "clusters/eu/a.yaml": sized_pod("web")})
+    assert "QOS901" in [item.rule for item in repository.check().findings]
+
+
 def test_listing_a_kustomization_deploys_its_error(history):
     assert list_rules(history.commit(FILES | OLD_ERROR).repository) == []
     history.commit({INDEX: "resources: [web.yaml, old.yaml]"})

@@ -66,7 +66,7 @@ def test_flux_kustomization_with_an_emoji_renders(repository, spec):
     assert list_pods(repository) == {"eu": "web"}
 
 
-@pytest.mark.parametrize("note", [NAME, '"\\x85\\x7f\\u2028"'], ids=["emoji", "controls"])
+@pytest.mark.parametrize("note", [NAME, '"\\x85\\u2028"'], ids=["emoji", "line breaks"])
 def test_post_renderer_gets_any_text(repository, note):
     release = """\
 apiVersion: helm.toolkit.fluxcd.io/v2

@@ -128,6 +128,24 @@ def test_component_behind_a_symlink_is_missing(repository, is_optional, rules):
     assert list_rules(write(repository, files, {"extra": "lib"})) == rules
 
 
+def write_release(repository, spec, links):
+    release = f"""\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {{name: db, namespace: flux-system}}
+spec: {{chart: {{spec: {{{spec}, sourceRef: {{kind: GitRepository, name: flux-system}}}}}}}}
+"""
+    files = chart(sized_pod("db")) | {"apps/db.yaml": release, "prod.yaml": "size: 1"}
+    return write(repository, files, links)
+
+
+def test_chart_with_a_linked_template_is_checked_with_a_notice(repository):
+    links = {"chart/templates/mail.yaml": "../../common/mail.yaml"}
+    notices = write_release(repository, "chart: chart", links).check().notices
+    assert any("symlink 'chart/templates/mail.yaml'" in item.message for item in notices)
+    assert "db" in list_pods(repository)["eu"]
+
+
 @pytest.mark.parametrize(
     ("spec", "links", "severities"),
     [
@@ -141,21 +159,14 @@ def test_component_behind_a_symlink_is_missing(repository, is_optional, rules):
         (
             "chart: chart",
             {"chart/templates/mail.yaml": "../../common/mail.yaml"},
-            [Severity.WARNING],
+            [],
         ),
         ("chart: chart", {"chart/README.md": "../prod.yaml"}, []),
     ],
     ids=["chart", "values", "optional values", "template", "other file"],
 )
 def test_chart_from_git_has_no_symlinks(repository, spec, links, severities):
-    release = f"""\
-apiVersion: helm.toolkit.fluxcd.io/v2
-kind: HelmRelease
-metadata: {{name: db, namespace: flux-system}}
-spec: {{chart: {{spec: {{{spec}, sourceRef: {{kind: GitRepository, name: flux-system}}}}}}}}
-"""
-    files = chart(sized_pod("db")) | {"apps/db.yaml": release, "prod.yaml": "size: 1"}
-    findings = write(repository, files, links).check().findings
+    findings = write_release(repository, spec, links).check().findings
     failures = [item for item in findings if item.rule == "QOS901"]
     assert [item.severity for item in failures] == severities
     assert all("symlink" in item.message for item in failures)

@@ -182,8 +182,8 @@ def build_graph(
         aliases = _index_servers(registered)
         graph = graph._replace(aliases=aliases, hub=aliases.get(IN_CLUSTER, IN_CLUSTER))
         graph = _add_entry_points(graph, naming, options.declared_clusters)
-        routes = {entry: homes for entry, homes in graph.routes.items() if entry in active}
-        graph = graph._replace(routes=routes)
+        homes = {entry: names for entry, names in graph.routes.items() if entry in active}
+        graph = graph._replace(routes=homes)
         graph = _add_destinations(graph, entries, parents, failed)
         homeless = (entry for entry in active if not graph.find_clusters(entry))
         graph = graph._replace(

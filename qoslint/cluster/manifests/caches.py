@@ -30,6 +30,7 @@ from qoslint.core.heap_flags import MAX_TEXT_LENGTH, HeapLimit, may_name_cache, 
 _SERVERS = ("redis-server", "valkey-server")
 _SCRIPT_FLAG = re.compile(r"-[a-z]*c")
 _SUBSTITUTION = re.compile(r"\$\([^()]*+\)|`[^`]*+`")
+_HERE_DOCUMENT = re.compile(r"""<<-?\s*+["']?(\w++).*?(?:^\s*\1$|\Z)""", re.DOTALL | re.MULTILINE)
 _SHELL_TOKEN = re.compile(
     r"""\#.*
       | (?P<end>[;&|<>\n])
@@ -98,6 +99,7 @@ def _split_script(script: ProgramInput) -> list[list[ProgramInput]]:
         return []
     # A pipe within `$(...)` does not end the command around it.
     text = _SUBSTITUTION.sub("$_", script.value.replace("\\\n", " "))
+    text = _HERE_DOCUMENT.sub("\n", text)
     commands: list[list[ProgramInput]] = [[]]
     for token in _SHELL_TOKEN.finditer(text):
         if token["end"]:

@@ -265,6 +265,8 @@ class UnknownMutation(NamedTuple):
     """A sentence on how to get a known result."""
     profile: Injector | None = None
     """For an injector that is not declared, the built-in profile that may describe it."""
+    is_proxy: bool = False
+    """Whether the pod asks for a proxy whose built-in profile has no containers, as for Consul."""
 
 
 class AppliedInjector(NamedTuple):
@@ -527,8 +529,12 @@ def _has_injection_hint(
 
 def _is_ignored(injector: Injector, overrides: Mapping[str, MutatorOverride]) -> bool:
     """Return whether `mutators` ignores the injector, by its name or that of its webhook."""
+    builtin = load_injectors().get(injector.name)
+    # Whoever describes a proxy ignores its webhook, so that only their own profile counts.
+    describes_proxy = bool(injector.containers and builtin and not builtin.containers)
     for name, override in overrides.items():
-        if override is MutatorOverride.IGNORE and injector.name in (name, find_injector_name(name)):
+        names = (name,) if describes_proxy else (name, find_injector_name(name))
+        if override is MutatorOverride.IGNORE and injector.name in names:
             return True
     return False
 
@@ -579,9 +585,11 @@ def _report_unknown_containers(injector: Injector, trigger: InjectionTrigger) ->
     setting = MutatorOverride.IGNORE.format_setting(injector.name)
     remedy = (
         f"Write your own {injector.name} profile under `injectors` in .qoslint.yaml. "
-        f"If the cluster does not run {injector.product}, add {setting} instead."
+        f"If another profile describes it, or the cluster does not run it, add {setting} instead."
     )
-    return UnknownMutation(injector.product, _UNKNOWN_CONTAINERS, trigger, remedy=remedy)
+    return UnknownMutation(
+        injector.product, _UNKNOWN_CONTAINERS, trigger, remedy=remedy, is_proxy=True
+    )
 
 
 def _build_containers(

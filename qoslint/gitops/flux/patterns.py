@@ -25,7 +25,7 @@ _ANY_DIRECTORIES = "**"
 _MEMBER = r"(\\.|[^-\]\\])"
 _RANGE = re.compile(f"{_MEMBER}(?:-{_MEMBER})?", re.DOTALL)
 _TERM = re.compile(
-    rf"\*+|\[(?P<negation>\^?+)(?P<ranges>(?:{_RANGE.pattern})++)\]|\\.|[^\[\\]", re.DOTALL
+    rf"\*+|\[(?P<negation>\^?+)(?P<ranges>(?:{_RANGE.pattern})+)\]|\\.|[^\[\\]", re.DOTALL
 )
 """Stars, a character class, an escaped character or any other character."""
 

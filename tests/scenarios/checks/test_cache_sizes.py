@@ -83,6 +83,8 @@ def test_size_is_read_as_redis_reads_it(config, size):
         (["redis-server", "--maxmemory", "1g"], None),
         (["redis-server", "--maxmemory=2gb"], None),
         (["redis-server"], None),
+        (["sh", "-c", "cat <<EOF\nredis-server --maxmemory 2gb\nEOF\nsleep 1"], None),
+        (["sh", "-c", "cat <<'EOF'\nhello\nEOF\nredis-server --maxmemory 2gb"], "app.yaml"),
         (["redis-server", "/data/redis.conf"], None),
         (["redis-server", "--dir", FILE], None),
         (["redis-server", FILE, "--maxmemory", "100mb"], None),

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from qoslint.core.results.findings import Severity
-from tests.builders import build_object
+from tests.builders import build_container, build_object, build_workload
 
 VAULT = {"vault.hashicorp.com/agent-inject": "true"}
 CONSUL = {"consul.hashicorp.com/connect-inject": "true"}
@@ -194,6 +194,39 @@ def test_unknown_proxy_hides_no_error(repository, annotations, request_cpu, hard
         return [item.message for item in report.findings if item.severity is Severity.ERROR]
 
     assert list_errors(annotations) == list_errors({}) != []
+
+
+@pytest.mark.parametrize("limits", [{"cpu": "64", "memory": "1Gi"}, None])
+def test_pod_with_a_proxy_must_still_fit_on_a_node(history, limits):
+    container = build_container("app", {"cpu": "64", "memory": "1Gi"}, limits)
+    history.repository.write({"app.yaml": build_meshed(container)})
+    result = history.run("check", "--node=cpu=4,memory=8Gi")
+    assert "error QOS801" in result.stdout
+
+
+def test_best_effort_pod_with_a_proxy_counts_toward_a_quota(history):
+    container = build_container("app")
+    history.commit({"app.yaml": build_meshed(container), "q.yaml": quota(pods="3")})
+    history.commit({"app.yaml": build_meshed(container, replicas=4)})
+    assert "error QOS803" in history.run("check", "--since=HEAD~1").stdout
+
+
+def build_meshed(container, replicas=1):
+    workload = build_workload("app", container, replicas=replicas)
+    workload["spec"]["template"]["metadata"]["annotations"] = CONSUL
+    return json.dumps(workload)
+
+
+def test_own_profile_counts_although_its_webhook_is_ignored(repository):
+    config = json.loads(profile("consul", CONSUL))
+    config["mutators"] = {"consul-connect-injector.consul.hashicorp.com": "ignore"}
+    files = {
+        "app.yaml": pod(CONSUL),
+        "hook.yaml": CONSUL_WEBHOOK,
+        "q.yaml": quota(requests_cpu="30m"),
+    }
+    [finding] = find(repository, files | {".qoslint.yaml": json.dumps(config)})
+    assert finding.severity is Severity.ERROR
 
 
 def test_init_does_not_declare_a_proxy_of_unknown_size(history):

@@ -27,22 +27,28 @@ def blame_unavailable_input(
     )
     if path := explain_unavailable(tree, suspects):
         return build_unavailable_error(path, error.file, error.line)
-    return _describe_directory(target, error, checkout, tree) if error.missing_file else error
+    return _describe_directory(target, error, checkout, tree)
 
 
 def _describe_directory(
     target: RenderTarget, error: RenderError, checkout: Checkout, tree: WorkTree
 ) -> RenderError:
     """Reword an error if its missing file is a directory, which only the build's copy lacks."""
-    path = tree.resolve(error.missing_file)
-    if not (path and tree.is_directory(path) and isinstance(target.spec, Overlay)):
+    if not isinstance(target.spec, Overlay) or error.fault is not Fault.MISSING_FILE:
         return error
-    if checkout.find_inputs(target.spec).files.get(error.missing_file) not in DIRECTORY_ROLES:
-        message = f"'{error.missing_file}' is a directory, but this entry needs a file"
-    elif any(checkout.hash_file(f"{path}/{name}") for name in KUSTOMIZATION_FILE_NAMES):
-        message = f"directory '{error.missing_file}' has no valid kustomization.yaml"
+    inputs = checkout.find_inputs(target.spec).files
+    # Without its load restriction, as under Flux, Kustomize has other words for a missing path.
+    opened = (item for item in inputs if f"open {item}: no such file" in error.message)
+    missing = error.missing_file or next(opened, "")
+    path = tree.resolve(missing) if missing else None
+    if not (path and tree.is_directory(path)):
+        return error
+    if inputs.get(missing) not in DIRECTORY_ROLES:
+        message = f"'{missing}' is a directory, but this entry needs a file"
+    elif not any(checkout.hash_file(f"{path}/{name}") for name in KUSTOMIZATION_FILE_NAMES):
+        message = f"directory '{missing}' has no kustomization.yaml"
     else:
-        message = f"directory '{error.missing_file}' has no kustomization.yaml"
+        return error  # `blame_base` says why the kustomization cannot be read.
     return error.reword(message)
 
 

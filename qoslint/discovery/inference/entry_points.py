@@ -228,22 +228,19 @@ def _find_deciding_overlay(target: Target, entry: Route) -> str:
 def _find_omitted_by_cluster(
     entries: Entries, kustomizations: Container[str], failed_inputs: Container[str]
 ) -> dict[Route, str]:
-    """Map each Flux file that the kustomization of `clusters/NAME` omits to that directory.
+    """Map each Flux Kustomization that the kustomization of `clusters/NAME` omits to that path.
 
-    Flux is assumed to sync that directory if it has Flux Kustomizations, listed or not, and no
-    bootstrap in Git says what is synced instead.
+    Flux is assumed to sync that directory, unless a bootstrap in Git says what is synced instead.
+    Other omitted files may be applied by hand, as a root Application often is.
     """
     directories: dict[Route, str] = {}
-    synced, bootstrapped = set(), set()
+    bootstrapped = set()
     for entry, targets in entries.items():
         match = CLUSTER_DIRECTORY.match(posixpath.dirname(entry.file))
         if match and match[0] in kustomizations and match[1] not in SHARED_NAMES:
             directories[entry] = match[0]
             if is_cluster_bootstrap(targets, match[0]):
                 bootstrapped.add(match[0])
-            elif _name_kustomizations(targets):
-                synced.add(match[0])
-    synced -= bootstrapped
 
     omitted = {}
     for entry, directory in directories.items():
@@ -251,10 +248,7 @@ def _find_omitted_by_cluster(
         is_own = parent == directory and name in KUSTOMIZATION_FILE_NAMES
         # A file that the kustomization lists is an entry point only if the build fails.
         is_listed = is_own or entry.file in failed_inputs
-        deployers = {target.deployer for target in entries[entry]}
-        # Someone may apply a root Application by hand.
-        is_flux = "Kustomization" in deployers or deployers == {"HelmRelease"}
-        if directory in synced and is_flux and not is_listed:
+        if _name_kustomizations(entries[entry]) and not (is_listed or directory in bootstrapped):
             omitted[entry] = directory
     return omitted
 

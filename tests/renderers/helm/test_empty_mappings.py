@@ -230,6 +230,46 @@ def test_null_is_not_advised_if_the_chart_fails_with_it(repository, run):
     assert find(run) == []
 
 
+def test_null_is_not_advised_if_the_schema_rejects_it(repository, run):
+    resources = {"properties": {"resources": {"required": ["limits"]}}}
+    schema = json.dumps({"properties": {"server": resources}})
+    repository.write(CHART | {"web/values.schema.json": schema, PROD: EMPTY})
+    assert find(run)[0]["help"].startswith("The chart does not render with `null` here")
+
+    repository.write({"web/values.schema.json": schema.replace("limits", "requests")})
+    assert find(run)[0]["help"].startswith("To remove the defaults")
+
+
+def test_advice_keeps_a_gpu(repository, run):
+    values = DEFAULTS.replace("cpu: 1", "cpu: 1, nvidia.com/gpu: 1")
+    repository.write(chart(values=values) | {PROD: EMPTY})
+    [finding] = find(run)
+    assert "set `cpu` and `memory` to `null` inside the mapping" in finding["help"]
+    assert "nvidia.com/gpu" in finding["help"]
+
+    repository.write({PROD: EMPTY.replace("{}", "{cpu: null, memory: null}")})
+    assert find(run) == []
+    assert not has_limit(run)
+    assert "nvidia.com/gpu" in json.dumps(run("explain", "web-web", "--cluster=prod"))
+
+
+def test_null_for_an_inflated_chart_goes_into_an_additional_file(repository, run):
+    entry = "helmCharts:\n  - name: web\n    valuesInline: {server: {resources: {limits: {}}}}\n"
+    index = "overlays/prod/kustomization.yaml"
+    repository.write(chart("overlays/prod/charts/web", values=DEFAULTS) | {index: entry})
+    [finding] = find(run)
+    assert "write it in a file under `additionalValuesFiles`" in finding["help"]
+
+    repository.write(
+        {
+            index: f"{entry}    additionalValuesFiles: [nulls.yaml]\n",
+            "overlays/prod/nulls.yaml": EMPTY.replace("{}", "null"),
+        }
+    )
+    assert find(run) == []
+    assert not has_limit(run)
+
+
 def test_default_that_reaches_an_operator_is_reported(repository, run):
     template = (
         "apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\nmetadata: {name: db}\n"

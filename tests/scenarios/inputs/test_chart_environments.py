@@ -81,10 +81,11 @@ def test_values_template_of_an_environment_is_used(repository, run, files):
     assert list_pods(run) == {"prod": "web-form"}
 
 
-@pytest.mark.parametrize(("defaults", "name"), [("size: own", "web-own"), ("", "web-form")])
-def test_values_template_is_tried_only_if_nothing_else_renders(repository, run, defaults, name):
-    repository.write(CHART | {"web/values.yaml": defaults, "web/values.template.yaml": FORM})
-    assert list(list_pods(run).values()) == [name]
+def test_values_template_is_not_tried_if_the_defaults_lack_a_value(repository, run):
+    repository.write(CHART | {"web/values.yaml": "", "web/values.template.yaml": FORM})
+    assert "web-form" not in list_pods(run).values()
+    findings = json.loads(run("check", "-o", "json"))["findings"]
+    assert "error" not in {item["severity"] for item in findings}
 
 
 CLUSTER_SECRET = """\

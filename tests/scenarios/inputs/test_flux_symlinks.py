@@ -46,11 +46,6 @@ def write(repository, files, links):
     return repository
 
 
-def get_failure(repository):
-    [finding] = [item for item in repository.check().findings if item.rule == "QOS901"]
-    return finding
-
-
 @pytest.mark.parametrize(
     ("files", "links"),
     [
@@ -112,10 +107,13 @@ def test_generated_kustomization_has_no_symlinks(repository):
     assert list_pods(repository)["eu"] == "web"
 
 
-def test_flux_generates_a_kustomization_in_place_of_a_symlink(repository):
-    write(repository, {"list.txt": "resources: []"}, {"apps/kustomization.yaml": "../list.txt"})
+def test_build_with_a_linked_kustomization_is_checked_with_a_notice(repository):
+    links = MAIL | {"apps/kustomization.yaml": "../list.txt"}
+    write(repository, {"list.txt": "resources: [web.yaml, mail.yaml]"}, links)
     assert list_rules(repository) == []
-    assert "generates its own kustomization" in get_failure(repository).message
+    assert "web" in list_pods(repository)["eu"]
+    notices = repository.check().notices
+    assert any("generates its own kustomization" in item.message for item in notices)
 
 
 @pytest.mark.parametrize(("is_optional", "rules"), [("true", []), ("false", ["QOS901"])])
@@ -180,7 +178,8 @@ def test_hook_blocks_a_file_that_becomes_a_symlink_until_the_advice_is_followed(
     history.git("add", "--all")
     [error] = list_errors(history, "--staged")
     assert "Refer to the target of the symlink" in error["help"]
-    assert len(list_errors(history)) == len(list_errors(history, "clusters")) == 1
+    for paths in ([], ["clusters"], ["apps"]):
+        assert len(list_errors(history, *paths)) == 1
 
     history.commit({"apps/kustomization.yaml": "resources: [web.yaml, ../common/mail.yaml]"})
     assert list_errors(history, "--since=HEAD~1") == list_errors(history) == []

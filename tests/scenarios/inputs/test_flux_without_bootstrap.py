@@ -60,7 +60,7 @@ def test_only_listed_kustomizations_are_deployed(repository, index, expected):
             },
             "web",
         ),
-        ({"clusters/eu/db.yaml": RELEASE_FROM_GIT, **chart(sized_pod("db"))}, "web"),
+        ({"clusters/eu/db.yaml": RELEASE_FROM_GIT, **chart(sized_pod("db"))}, "db web"),
         ({"clusters/eu/root.yaml": app("db", "db")}, "db web"),
         ({"clusters/eu/root.yaml": flux("root", "clusters/eu")}, "web"),
     ],
@@ -87,6 +87,20 @@ def test_bootstrap_of_a_subdirectory_overrules_the_kustomization_above_it(reposi
 def test_removing_the_last_entry_deploys_no_sibling(history, config, index):
     history.commit(FILES | OLD_ERROR | {".qoslint.yaml": REMOTES + config})
     history.repository.write({INDEX: index})
+    history.git("add", "--all")
+    assert list_errors(history, "--staged") == []
+
+
+@pytest.mark.parametrize("deleted", [["web"], ["old"], ["web", "old"]], ids="+".join)
+@pytest.mark.parametrize(
+    "sibling", [RELEASE_FROM_GIT, OLD_ERROR["old/a.yaml"]], ids=["chart", "pod"]
+)
+def test_deleting_a_kustomization_does_not_block_on_an_unlisted_file(history, sibling, deleted):
+    files = {INDEX: "resources: [shop.yaml, web.yaml]", "clusters/eu/other.yaml": sibling}
+    history.commit(FILES | files | chart(OLD_ERROR["old/a.yaml"]))
+    if "web" in deleted:
+        history.repository.write({INDEX: "resources: [shop.yaml]"})
+    history.git("rm", *(f"clusters/eu/{name}.yaml" for name in deleted))
     history.git("add", "--all")
     assert list_errors(history, "--staged") == []
 

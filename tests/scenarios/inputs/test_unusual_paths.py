@@ -112,6 +112,19 @@ def test_failure_says_what_a_directory_lacks(repository, entry, message):
     assert error.location.file == "prod/kustomization.yaml"
 
 
+def test_failure_of_a_flux_build_says_what_a_directory_lacks(repository):
+    repository.write(
+        {
+            ".qoslint.yaml": REMOTES,
+            "clusters/eu/a.yaml": flux("apps", "prod"),
+            "prod/kustomization.yaml": "resources: [../mail]",
+            "mail/a.yaml": sized_pod("mail"),
+        }
+    )
+    [error] = list_failures(repository)
+    assert "directory 'mail' has no kustomization.yaml" in error.message
+
+
 def test_directory_builds_once_it_has_a_kustomization(repository, cached):
     files = {"prod/kustomization.yaml": "resources: [../mail]", "mail/a.yaml": sized_pod("mail")}
     assert list_failures(repository.write(files))

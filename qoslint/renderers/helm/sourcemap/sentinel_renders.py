@@ -21,7 +21,12 @@ from typing import TypeAlias, TypeVar
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.charts import ChartTree, load_chart
-from qoslint.renderers.helm.preparation import copy_chart, is_copy_needed, prepare_chart
+from qoslint.renderers.helm.preparation import (
+    PreparedChart,
+    copy_chart,
+    is_copy_needed,
+    prepare_chart,
+)
 from qoslint.renderers.helm.resource_settings import find_block, is_resources_key
 from qoslint.renderers.helm.scopes import iter_own_charts
 from qoslint.renderers.helm.sourcemap import sentinels
@@ -134,7 +139,11 @@ class LoadedRelease:
         return [_build_sentinel_render(group, out, self.merged) for group, out in results if out]
 
     def bisect(
-        self, replacements: Sequence[ValueSentinel], is_final: Callable[[TrialOutput], bool]
+        self,
+        replacements: Sequence[ValueSentinel],
+        is_final: Callable[[TrialOutput], bool],
+        *,
+        with_schema: bool = False,
     ) -> TrialTask[list[tuple[Sequence[ValueSentinel], TrialOutput]]]:
         """Render the sentinels, halving each group until its output is final or renders run out.
 
@@ -144,7 +153,7 @@ class LoadedRelease:
         groups = [replacements] if replacements else []
         remaining = MAX_BISECTION_RENDERS - 1
         while groups:
-            outputs = yield from self.render(groups)
+            outputs = yield from self.render(groups, with_schema=with_schema)
             rendered, groups = zip(groups, outputs, strict=True), []
             for group, output in rendered:
                 halves = () if is_final(output) else _halve(group)
@@ -155,18 +164,30 @@ class LoadedRelease:
                     results.append((group, output))
         return results
 
-    def render(self, groups: Iterable[Sequence[ValueSentinel]]) -> TrialTask[Sequence[TrialOutput]]:
-        """Render the release once for each group of sentinels."""
+    def render(
+        self, groups: Iterable[Sequence[ValueSentinel]], *, with_schema: bool = False
+    ) -> TrialTask[Sequence[TrialOutput]]:
+        """Render the release once for each group of sentinels. Only real values suit a schema."""
+        validates = with_schema and not self.release.chart.skip_schema
+        directory = self._directory_with_schema if validates else self._directory
         apply = partial(sentinels.apply_sentinels, self.prepared.values, self.merged)
-        trials = [TrialRender(self._directory, apply(group)) for group in groups]
+        trials = [TrialRender(directory, apply(group)) for group in groups]
         return (yield from render_trials(self.budget, self.prepared, trials))
 
     @cached_property
     def _directory(self) -> Path:
-        if is_copy_needed(self.prepared):
-            copied = copy_chart(self.prepared, {}, keep_schema=False)
+        return self._provide_directory(self.prepared)
+
+    @cached_property
+    def _directory_with_schema(self) -> Path:
+        chart = self.prepared.chart._replace(skip_schema=False)
+        return self._provide_directory(self.prepared._replace(chart=chart))
+
+    def _provide_directory(self, prepared: PreparedChart) -> Path:
+        if is_copy_needed(prepared):
+            copied = copy_chart(prepared, {}, keep_schema=not prepared.chart.skip_schema)
             return self._cleanup.enter_context(copied)
-        return self._checkout / self.prepared.chart.directory
+        return self._checkout / prepared.chart.directory
 
 
 def _halve(group: Sequence[ValueSentinel]) -> Sequence[Sequence[ValueSentinel]]:

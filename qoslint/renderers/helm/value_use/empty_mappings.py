@@ -104,16 +104,32 @@ def confirm_kept_defaults(
     for render in (yield from loaded.render_sentinels(replacements)):
         tokens.update(_iter_tokens_in_pods(loaded, render.templates))
     in_pods = {item.key: str(item.original) for item in replacements if item.token in tokens}
-    confirmed = [mapping for mapping, keys in surviving.items() if in_pods.keys() & keys]
+    confirmed = []
+    for mapping, keys in surviving.items():
+        if kept := tuple((key, in_pods[key]) for key in keys if key in in_pods):
+            others = tuple(_iter_other_keys(loaded.merged, mapping))
+            confirmed.append(UnreadKey(mapping, mapping, kept=kept, other_keys=others))
 
-    # A template that reads `.Values.resources.limits.cpu` fails without the mapping.
-    nulls = [ValueSentinel(mapping, None, "", {}) for mapping in confirmed]
-    results = []
-    for group, output in (yield from loaded.bisect(nulls, is_final=bool)):
-        for mapping in (item.key for item in group):
-            kept = tuple((key, in_pods[key]) for key in surviving[mapping] if key in in_pods)
-            results.append(UnreadKey(mapping, mapping, kept=kept, is_required=not output))
-    return results
+    # A schema, or a template that reads `.Values.resources.limits.cpu`, may need what is removed.
+    nulls = [ValueSentinel(key, None, "", {}) for item in confirmed for key in list_nulls(item)]
+    required: set[FieldPath] = set()
+    for group, output in (yield from loaded.bisect(nulls, is_final=bool, with_schema=True)):
+        if not output:
+            required.update(item.key for item in group)
+    return [
+        item._replace(is_required=not required.isdisjoint(list_nulls(item))) for item in confirmed
+    ]
+
+
+def list_nulls(mapping: UnreadKey) -> list[FieldPath]:
+    """Return the keys at which a null removes the kept defaults, and nothing but CPU and memory."""
+    return [key for key, _ in mapping.kept] if mapping.other_keys else [mapping.key]
+
+
+def _iter_other_keys(merged: HelmValues, mapping: FieldPath) -> Iterator[FieldPath]:
+    for key, value in walk_fields(get_at_path(merged, mapping), mapping):
+        if value and isinstance(value, str | int | float) and not is_container_amount(key):
+            yield key
 
 
 def _iter_tokens_in_pods(loaded: LoadedRelease, output: TrialOutput) -> Iterator[str]:

@@ -181,7 +181,7 @@ def test_releases_of_one_name_keep_their_files(run_text):
 
 def test_each_setting_for_other_linters_reports_a_violation(check):
     guide = (Path(__file__).parents[3] / "rules/QOS811-required-resources.md").read_text()
-    settings = re.findall(r"\| `(QOS811: .*?)`", guide)
+    settings = re.findall(r": `(QOS811: .*?)`", guide)
     assert settings
     manifest = app("{requests: {ephemeral-storage: 0, cpu: 0, memory: 0}, limits: {}}")
     manifest += "---" + app("{requests: {ephemeral-storage: 1}, limits: {ephemeral-storage: 2}}")

@@ -119,6 +119,11 @@ class NodeLoad(Load):
         """Whether either proof holds."""
         return bool(self.shortfalls or self.missing_slots)
 
+    def is_stated(self, key: str) -> bool:
+        """Return whether the capacity for a key is certain, and not only a preset's default."""
+        is_exact = isinstance(key, ExclusiveKey) or key in COMMON_RESOURCES
+        return is_exact or all(key in pool.node.stated_capacity for pool in self.pools.values())
+
     def restrict(self, shares: Iterable[Share]) -> NodeLoad:
         """Return the load of other shares on the same pools."""
         return build_node_load(self.pools.values(), cast("Iterable[NodeShare]", shares))
@@ -344,10 +349,14 @@ def _unite_overlapping(sets: Iterable[frozenset[str]]) -> list[frozenset[str]]:
 
 
 def choose_scarcest_key(load: NodeLoad) -> str:
-    """Return the key whose sum is exceeded most. A resource goes before an exclusive key."""
+    """Return the key whose sum is exceeded most. A resource goes before an exclusive key.
+
+    A certain capacity goes before an assumed one, because only the former can block a change.
+    """
     scarcest = max(
         load.shortfalls,
         key=lambda item: (
+            load.is_stated(item.key),
             not isinstance(item.key, ExclusiveKey),
             Fraction(item.needed, item.limit.nanos or 1),
         ),

@@ -16,10 +16,9 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import cached_property
 
-from qoslint.analysis.budgets.exclusive import ExclusiveKey
 from qoslint.analysis.budgets.loads import Demand, Omission, Share
 from qoslint.analysis.budgets.node_problems import suggest_room
-from qoslint.analysis.budgets.node_shares import COMMON_RESOURCES, has_several_environments
+from qoslint.analysis.budgets.node_shares import has_several_environments
 from qoslint.analysis.budgets.nodes import ClusterLoads, NodeLoad, compute_node_loads
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.cluster import Cluster
@@ -115,11 +114,7 @@ class NodeEvidence:
             remedy = "list each cluster with its own `nodes` under `clusters`"
             yield Doubt(DoubtKind.LARGER_NODES, reason, remedy)
 
-        def is_stated(key: str) -> bool:
-            is_exact = isinstance(key, ExclusiveKey) or key in COMMON_RESOURCES
-            return is_exact or all(key in node.stated_capacity for node in nodes)
-
-        assumed = {key for key in load.budget.limits if not is_stated(key)}
+        assumed = {key for key in load.budget.limits if not load.is_stated(key)}
         confined = [share for share in load.shares if share.assumed_devices]
         certain = (_drop_keys(i, assumed) for i in load.shares if not i.assumed_devices)
         if not load.restrict(certain).is_exceeded:

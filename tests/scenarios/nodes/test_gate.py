@@ -41,6 +41,13 @@ def test_change_that_overfills_the_nodes_fails_at_its_edit(history, change):
     assert [item["severity"] for item in find_shortages(history)] == WARNED
 
 
+def test_error_names_the_resource_that_blocks_and_not_an_assumed_pod_limit(history):
+    history.commit(configure() | WEB).commit(write(build_app("web", 400, "50Mi")))
+    [finding] = find_shortages(history, "--since=HEAD~1")
+    assert finding["severity"] == "error"
+    assert "20000Mi of memory" in finding["message"]
+
+
 def test_hook_blocks_a_staged_change(history):
     history.commit(configure() | WEB).repository.write(MORE)
     history.git("add", ".")

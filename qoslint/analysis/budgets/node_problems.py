@@ -184,9 +184,10 @@ def _report_stalled_update(
     load: NodeLoad, blocked: BlockedPods, advice: str, cluster: Cluster
 ) -> Problem:
     share = blocked.share
+    controller = share.evaluated.workload.controller
     surge = "its surge pod" if share.surge.pods == 1 else f"its {share.surge.pods} surge pods"
     return BuiltinProblem(
-        _locate_field(share.evaluated.workload.controller, "strategy", "replicas"),
+        _locate_field(controller, "strategy", "replicas"),
         f"{OBJECT} cannot be updated while the other pods run: "
         f"{_describe_lack(load, blocked.key)} for {surge}.",
         _relate_profiles(load),
@@ -195,6 +196,7 @@ def _report_stalled_update(
         help=advice,
         contributors=_list_all_contributors(load, cluster),
         full_nodes=FullNodes(load.profiles, is_rollout=True),
+        is_fixed_elsewhere=get_field(controller.data, "spec", "strategy") is None,
     )
 
 

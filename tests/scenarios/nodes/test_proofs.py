@@ -1,5 +1,7 @@
 """What QOS815 proves in a full run, and what it must not claim."""
 
+import json
+
 import pytest
 
 from tests.builders import build_container, build_object
@@ -286,6 +288,18 @@ def test_blocked_rollout_ends_with_each_remedy(history, objects, lack):
         assert find_shortages(history) == []
     history.commit(configure(build_pool(maximum=None)) | write(*objects))
     assert find_shortages(history) == []
+
+
+@pytest.mark.slow
+def test_blocked_rollout_does_not_advise_the_helm_value_of_the_replicas(history):
+    template = json.dumps(build_app("web", 2, "5Gi", rolls=True), indent=1)
+    chart = {
+        "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
+        "web/templates/web.yaml": template.replace(": 2,", ": {{ .Values.replicas | default 2 }},"),
+    }
+    [finding] = find_shortages(history.commit(configure() | chart))
+    assert finding["message"].startswith(STALLS)
+    assert "Helm value" not in finding["help"]
 
 
 def test_address_of_a_host_port_is_not_printed(history):

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from tests.builders import build_container, build_object
+from tests.remote.download.servers import pack
 from tests.scenarios.nodes.builders import (
     CONFIG,
     build_app,
@@ -293,10 +294,13 @@ def test_blocked_rollout_ends_with_each_remedy(history, objects, lack):
 @pytest.mark.slow
 def test_blocked_rollout_does_not_advise_the_helm_value_of_the_replicas(history):
     template = json.dumps(build_app("web", 2, "5Gi", rolls=True), indent=1)
-    chart = {
+    dependency = {
         "web/Chart.yaml": "{apiVersion: v2, name: web, version: 1.0.0}",
-        "web/templates/web.yaml": template.replace(": 2,", ": {{ .Values.replicas | default 2 }},"),
+        "web/values.yaml": "replicas: 2",
+        "web/templates/web.yaml": template.replace(": 2,", ": {{ .Values.replicas }},"),
     }
+    history.repository.write_file("shop/charts/web-1.0.0.tgz").write_bytes(pack(dependency))
+    chart = {"shop/Chart.yaml": "{apiVersion: v2, name: shop, version: 1.0.0}"}
     [finding] = find_shortages(history.commit(configure() | chart))
     assert finding["message"].startswith(STALLS)
     assert "Helm value" not in finding["help"]

@@ -179,7 +179,7 @@ class ValueUseFinder:
             self._checkout.directory,
             self._runner.context.renderers.helm,
             [*rendered],
-            lambda loaded: _confirm_estimate(loaded, rendered[loaded.release].estimate),
+            lambda loaded: _confirm_estimate(loaded, rendered[loaded.release]),
         )
         for item, use in zip(rendered.values(), results, strict=True):
             if use:
@@ -270,12 +270,16 @@ def _estimate_mappings(
     return find_surviving_defaults(active, merged, coalesce_values(tree, {}))
 
 
-def _confirm_estimate(loaded: LoadedRelease, estimate: _Estimate) -> TrialTask[ValueUse]:
+def _confirm_estimate(loaded: LoadedRelease, analysis: _Analysis) -> TrialTask[ValueUse]:
+    chart, estimate = analysis.target.spec, analysis.estimate
+    assert isinstance(chart, ChartSpec)
     use = estimate.use
     if estimate.candidates:
         result = yield from search.confirm_unread(loaded, estimate.candidates)
         use = use._replace(unread=result.unread, failed=result.failed)
-    empty = yield from confirm_kept_defaults(loaded, estimate.surviving)
+    empty = yield from confirm_kept_defaults(
+        loaded, estimate.surviving, is_validated=not chart.skip_schema
+    )
     return use._replace(empty=empty)
 
 

@@ -9,10 +9,11 @@ from functools import cached_property
 
 from qoslint.core.results.verdicts import DeploymentStatus
 from qoslint.discovery.inference.graph import DeploymentGraph
+from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import Route
 from qoslint.source.files.paths import find_enclosing
-from qoslint.source.path_roles import UNUSED_ROLES
+from qoslint.source.path_roles import UNUSED_ROLES, is_values_template
 
 
 @dataclass(frozen=True)
@@ -37,6 +38,8 @@ class DeploymentStatuses:
             paths.add(target.directory or ".")
         if target.is_configured or not self.named.isdisjoint(paths):
             return DeploymentStatus.DEPLOYED
+        if isinstance(target, RenderTarget) and _has_example_values(target):
+            return DeploymentStatus.IGNORED
         status = self._find_for_route(target.route)
         # Without an entry point, nothing tells the deployers in use from the others.
         if target.deployer and status in (DeploymentStatus.IN_USE, DeploymentStatus.STANDALONE):
@@ -68,3 +71,9 @@ class DeploymentStatuses:
     def _named_directories(self) -> frozenset[str]:
         # In a directory with an entry point, GitOps decides what is deployed.
         return self.graph.drop_entry_directories(self.named).paths
+
+
+def _has_example_values(target: RenderTarget) -> bool:
+    """Return whether a chart that nothing deploys is tried with a values template."""
+    layers = target.spec.layers if isinstance(target.spec, ChartSpec) else ()
+    return target.is_standalone_chart and any(is_values_template(item.file) for item in layers)

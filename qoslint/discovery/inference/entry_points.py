@@ -248,7 +248,9 @@ def _find_omitted_by_cluster(
         is_own = parent == directory and name in KUSTOMIZATION_FILE_NAMES
         # A file that the kustomization lists is an entry point only if the build fails.
         is_listed = is_own or entry.file in failed_inputs
-        if _name_kustomizations(entries[entry]) and not (is_listed or directory in bootstrapped):
+        # Otherwise, deleting the Kustomization from a file would deploy the file's other objects.
+        has_only_kustomizations = all(item.deployer == "Kustomization" for item in entries[entry])
+        if has_only_kustomizations and not (is_listed or directory in bootstrapped):
             omitted[entry] = directory
     return omitted
 

@@ -230,14 +230,46 @@ def test_null_is_not_advised_if_the_chart_fails_with_it(repository, run):
     assert find(run) == []
 
 
-def test_null_is_not_advised_if_the_schema_rejects_it(repository, run):
-    resources = {"properties": {"resources": {"required": ["limits"]}}}
-    schema = json.dumps({"properties": {"server": resources}})
-    repository.write(CHART | {"web/values.schema.json": schema, PROD: EMPTY})
+def require_in_resources(*keys):
+    resources = {"properties": {"resources": {"required": keys}}}
+    return {"web/values.schema.json": json.dumps({"properties": {"server": resources}})}
+
+
+@pytest.mark.parametrize(
+    "prefix", ["", '# {{ required "no tag" .Values.tag }}\n'], ids=["plain", "placeholder"]
+)
+def test_null_is_not_advised_if_the_schema_rejects_it(repository, run, prefix):
+    files = chart(template=prefix + POD, values=DEFAULTS) | {PROD: EMPTY}
+    repository.write(files | require_in_resources("limits"))
     assert find(run)[0]["help"].startswith("The chart does not render with `null` here")
 
-    repository.write({"web/values.schema.json": schema.replace("limits", "requests")})
+    repository.write(require_in_resources("requests"))
     assert find(run)[0]["help"].startswith("To remove the defaults")
+
+
+def test_null_is_advised_if_the_deployer_skips_the_schema(repository, run):
+    helm = f"skipSchemaValidation: true\n      values: |{INLINE}"
+    repository.write(CHART | require_in_resources("limits") | {"app.yaml": APPLICATION % helm})
+    assert find(run)[0]["help"].startswith("To remove the defaults")
+
+
+def test_each_advised_null_is_tried_alone(repository, run):
+    repository.write(CHART | require_in_resources("limits") | {PROD: "server: {resources: {}}"})
+    assert "{limits: null}" not in find(run)[0]["help"]
+
+    repository.write({PROD: "server:\n  resources:\n    limits: {}\n    requests: {}\n"})
+    advised = {item["at"]["line"]: item["help"].startswith("To remove") for item in find(run)}
+    assert advised == {3: False, 4: True}
+
+
+def test_advice_for_an_empty_block_keeps_a_gpu_and_the_requests(repository, run):
+    values = DEFAULTS.replace("cpu: 1", "cpu: 1, nvidia.com/gpu: 1")
+    repository.write(chart(values=values) | {PROD: "server: {resources: {}}"})
+    assert "set only `limits.cpu` and `limits.memory` to `null`" in find(run)[0]["help"]
+
+    repository.write({PROD: "server: {resources: {limits: {cpu: null, memory: null}}}"})
+    [pod] = [item for item in run("pods")["pods"] if item["cluster"] == "prod"]
+    assert (pod["memoryRequest"], pod["memoryLimit"]) == ("1Gi", None)
 
 
 def test_advice_keeps_a_gpu(repository, run):

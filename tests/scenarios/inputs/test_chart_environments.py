@@ -6,6 +6,8 @@ import pytest
 from click.testing import CliRunner
 
 from qoslint.cli.main import cli
+from qoslint.core.results.findings import Severity
+from tests.scenarios.diff.builders import list_errors
 
 pytestmark = pytest.mark.slow
 
@@ -81,11 +83,26 @@ def test_values_template_of_an_environment_is_used(repository, run, files):
     assert list_pods(run) == {"prod": "web-form"}
 
 
-def test_values_template_is_not_tried_if_the_defaults_lack_a_value(repository, run):
-    repository.write(CHART | {"web/values.yaml": "", "web/values.template.yaml": FORM})
-    assert "web-form" not in list_pods(run).values()
-    findings = json.loads(run("check", "-o", "json"))["findings"]
-    assert "error" not in {item["severity"] for item in findings}
+@pytest.mark.parametrize(("defaults", "name"), [("size: own", "web-own"), ("", "web-form")])
+def test_values_template_is_tried_only_if_nothing_else_renders(repository, run, defaults, name):
+    repository.write(CHART | {"web/values.yaml": defaults, "web/values.template.yaml": FORM})
+    assert list(list_pods(run).values()) == [name]
+
+
+def test_old_mistake_in_a_values_template_does_not_block_once_it_is_tried(history):
+    pod = CHART["web/templates/pod.yaml"].replace(
+        "1Gi}", "1Gi}, limits: {memory: {{ .Values.limit }} }"
+    )
+    files = {
+        "web/templates/pod.yaml": pod,
+        "web/values.yaml": "limit: 1Gi",
+        "web/values.template.yaml": "size: form\nlimit: 512Mi",
+        "web/values-prod.yaml": "size: prod",
+    }
+    history.commit(CHART | files).git("rm", "web/values-prod.yaml")
+    assert list_errors(history, "--staged") == []
+    [finding] = [item for item in history.repository.check().findings if item.rule == "QOS201"]
+    assert finding.severity is Severity.WARNING
 
 
 CLUSTER_SECRET = """\

@@ -105,6 +105,13 @@ def test_deleting_a_kustomization_does_not_block_on_an_unlisted_file(history, si
     assert list_errors(history, "--staged") == []
 
 
+def test_removing_a_kustomization_from_an_unlisted_file_does_not_block_on_its_release(history):
+    mixed = f"{flux('old', 'old')}\n---\n{RELEASE_FROM_GIT}"
+    history.commit(FILES | {"clusters/eu/old.yaml": mixed} | chart(OLD_ERROR["old/a.yaml"]))
+    history.commit({"clusters/eu/old.yaml": RELEASE_FROM_GIT})
+    assert list_errors(history, "--since=HEAD~1") == []
+
+
 def test_empty_kustomization_still_fails_without_flux(repository):
     repository.write({INDEX: "resources:", "clusters/eu/a.yaml": sized_pod("web")})
     assert "QOS901" in [item.rule for item in repository.check().findings]

@@ -139,11 +139,7 @@ class LoadedRelease:
         return [_build_sentinel_render(group, out, self.merged) for group, out in results if out]
 
     def bisect(
-        self,
-        replacements: Sequence[ValueSentinel],
-        is_final: Callable[[TrialOutput], bool],
-        *,
-        with_schema: bool = False,
+        self, replacements: Sequence[ValueSentinel], is_final: Callable[[TrialOutput], bool]
     ) -> TrialTask[list[tuple[Sequence[ValueSentinel], TrialOutput]]]:
         """Render the sentinels, halving each group until its output is final or renders run out.
 
@@ -153,7 +149,7 @@ class LoadedRelease:
         groups = [replacements] if replacements else []
         remaining = MAX_BISECTION_RENDERS - 1
         while groups:
-            outputs = yield from self.render(groups, with_schema=with_schema)
+            outputs = yield from self.render(groups)
             rendered, groups = zip(groups, outputs, strict=True), []
             for group, output in rendered:
                 halves = () if is_final(output) else _halve(group)
@@ -168,8 +164,7 @@ class LoadedRelease:
         self, groups: Iterable[Sequence[ValueSentinel]], *, with_schema: bool = False
     ) -> TrialTask[Sequence[TrialOutput]]:
         """Render the release once for each group of sentinels. Only real values suit a schema."""
-        validates = with_schema and not self.release.chart.skip_schema
-        directory = self._directory_with_schema if validates else self._directory
+        directory = self._directory_with_schema if with_schema else self._directory
         apply = partial(sentinels.apply_sentinels, self.prepared.values, self.merged)
         trials = [TrialRender(directory, apply(group)) for group in groups]
         return (yield from render_trials(self.budget, self.prepared, trials))

@@ -96,9 +96,12 @@ def find_surviving_defaults(
 
 
 def confirm_kept_defaults(
-    loaded: LoadedRelease, surviving: SurvivingDefaults
+    loaded: LoadedRelease, surviving: SurvivingDefaults, *, is_validated: bool
 ) -> TrialTask[list[UnreadKey]]:
-    """Return the empty mappings with a default that reaches a pod."""
+    """Return the empty mappings with a default that reaches a pod.
+
+    `is_validated` says whether the release's deployer applies the chart's schema.
+    """
     replacements = create_sentinels(loaded.merged, chain(*surviving.values()))
     tokens: set[str] = set()
     for render in (yield from loaded.render_sentinels(replacements)):
@@ -108,22 +111,45 @@ def confirm_kept_defaults(
     for mapping, keys in surviving.items():
         if kept := tuple((key, in_pods[key]) for key in keys if key in in_pods):
             others = tuple(_iter_other_keys(loaded.merged, mapping))
-            confirmed.append(UnreadKey(mapping, mapping, kept=kept, other_keys=others))
+            confirmed.append(_add_nulls(UnreadKey(mapping, mapping, kept=kept, other_keys=others)))
+    if not confirmed:
+        return []
 
     # A schema, or a template that reads `.Values.resources.limits.cpu`, may need what is removed.
-    nulls = [ValueSentinel(key, None, "", {}) for item in confirmed for key in list_nulls(item)]
-    required: set[FieldPath] = set()
-    for group, output in (yield from loaded.bisect(nulls, is_final=bool, with_schema=True)):
-        if not output:
-            required.update(item.key for item in group)
+    edits = [keys for item in confirmed for keys in (item.nulls, item.limit_nulls) if keys]
+    working = yield from _find_working_nulls(loaded, edits, is_validated)
     return [
-        item._replace(is_required=not required.isdisjoint(list_nulls(item))) for item in confirmed
+        item._replace(
+            nulls=item.nulls if item.nulls in working else (),
+            limit_nulls=item.limit_nulls if item.limit_nulls in working else (),
+        )
+        for item in confirmed
     ]
 
 
-def list_nulls(mapping: UnreadKey) -> list[FieldPath]:
-    """Return the keys at which a null removes the kept defaults, and nothing but CPU and memory."""
-    return [key for key, _ in mapping.kept] if mapping.other_keys else [mapping.key]
+def _add_nulls(mapping: UnreadKey) -> UnreadKey:
+    """Add the keys at which nulls remove the kept defaults, and nothing but CPU and memory."""
+
+    def list_nulls(block: FieldPath) -> tuple[FieldPath, ...]:
+        kept = tuple(key for key, _ in mapping.kept if key[: len(block)] == block)
+        has_others = any(key[: len(block)] == block for key in mapping.other_keys)
+        return kept if has_others or not kept else (block,)
+
+    limit_nulls = list_nulls((*mapping.key, "limits")) if is_resources_key(mapping.key) else ()
+    return mapping._replace(nulls=list_nulls(mapping.key), limit_nulls=limit_nulls)
+
+
+def _find_working_nulls(
+    loaded: LoadedRelease, edits: Sequence[tuple[FieldPath, ...]], is_validated: bool
+) -> TrialTask[set[tuple[FieldPath, ...]]]:
+    """Return the groups of keys with whose nulls the chart still renders."""
+    if is_validated and loaded.release.chart.skip_schema:
+        # The release has placeholders. If the schema rejects those, it shows nothing about a null.
+        [unedited] = yield from loaded.render([()], with_schema=True)
+        is_validated = bool(unedited)
+    groups = ([ValueSentinel(key, None, "", {}) for key in keys] for keys in edits)
+    outputs = yield from loaded.render(groups, with_schema=is_validated)
+    return {keys for keys, output in zip(edits, outputs, strict=True) if output}
 
 
 def _iter_other_keys(merged: HelmValues, mapping: FieldPath) -> Iterator[FieldPath]:

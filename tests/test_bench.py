@@ -23,7 +23,7 @@ RUNS = {
     "ecosystem": ("{qoslint} {qoslint} --clones={clones} --list={list}", r"1 repositories: "),
     "fuzz": ("--count=3", r"3 mutations, 0 failures"),
     "hook": ("{qoslint} {shop} --commits=1 --verify=1", r"same without a cache\n(.*\n)*Median"),
-    "image_update": ("{shop} HEAD --rounds=1", r"Snapshot: .* ratio"),
+    "image_update": ("{unconfigured} HEAD --rounds=1", r"Snapshot: .* ratio"),
     "ineffective_values": ("precision {clones} {shop}", r"true: charts/mail/values.yaml"),
     "interrupt": ("--rounds=1", r"10 kills"),
     "mutate": (
@@ -91,9 +91,15 @@ def inputs(renderers, monkeypatch, tmp_path):
     file.write_text(file.read_text() + "# A second commit\n")
     entry = {"repo": "team/shop", "commit": commit_all(shop), "errors": []}
     (tmp_path / "list.json").write_text(json.dumps([entry]))
+    unconfigured = shutil.copytree(shop, tmp_path / "unconfigured")
+    (unconfigured / ".qoslint.yaml").unlink()
+    commit_all(unconfigured)
+    (unconfigured / file.relative_to(shop)).write_text(file.read_text() + "# A third commit\n")
+    commit_all(unconfigured)
     return {
         "qoslint": require_program("qoslint"),
         "shop": shop,
+        "unconfigured": unconfigured,
         "file": file.relative_to(shop),
         "overlays": overlays,
         "commands": "plain platform/prod; kustomize build web/overlays/prod",

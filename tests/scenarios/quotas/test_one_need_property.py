@@ -33,6 +33,7 @@ DIRECTORIES = ("web", "api", "db", "policy")
 CHARTS = ("search", "mail")
 EXCESS = re.compile(r"(ResourceQuota \S+) has no room for its (?!pods while)[\w ]+: they need (.*)")
 SHORTFALL = re.compile(r"(\S+) (\S+) \(\S+ allowed\)")
+COUNT_SHORTFALL = re.compile(r"(\d+) [A-Za-z ]+ \(the limit for (\S+) is \d+\)")
 BLOCKED_RUN = re.compile(r"(\w+) shop/(\S+) has no room beside the replicas.* (ResourceQuota \S+)")
 
 
@@ -91,7 +92,8 @@ def assert_check_agrees(history, quotas):
     reported, blocked = {}, set()
     for message in (finding["message"] for finding in report["findings"]):
         if match := EXCESS.match(message):
-            reported |= {(match[1], key): need for need, key in SHORTFALL.findall(match[2])}
+            shortfalls = SHORTFALL.findall(match[2]) + COUNT_SHORTFALL.findall(match[2])
+            reported |= {(match[1], key): need for need, key in shortfalls}
         elif match := BLOCKED_RUN.match(message):
             blocked.add((match[3], f"{match[1]} {match[2]}"))
 

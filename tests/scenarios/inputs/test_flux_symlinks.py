@@ -189,3 +189,11 @@ def test_old_symlink_blocks_no_other_change(history):
     write(history.repository, LISTED, MAIL)
     history.commit({}).commit({"apps/web.yaml": sized_pod("web", "3Gi")})
     assert list_errors(history, "--since=HEAD~1") == []
+
+
+def test_path_of_a_values_file_does_not_select_a_release_that_lacks_another(history):
+    spec = "chart: chart, valuesFiles: [values/prod.yaml, gone.yaml]"
+    write_release(history.repository, spec, {})
+    history.commit({"values/prod.yaml": "size: 1", "values/pod.yaml": sized_pod("other")})
+    assert [error["rule"] for error in list_errors(history)] == ["QOS901"]
+    assert list_errors(history, "values") == []

@@ -102,6 +102,19 @@ def test_tag_that_changes_more_than_images_loads_the_cluster(check_edit, files):
     assert not check_edit(build_files() | files, NEW_VALUE).is_image_update
 
 
+def test_version_label_that_an_affinity_selects_loads_the_cluster(check_edit):
+    selector = {"matchLabels": {"app.kubernetes.io/version": "v2"}}
+    term = {"topologyKey": "kubernetes.io/hostname", "labelSelector": selector}
+    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    template = build_files()[TEMPLATE].replace("spec:\n  sel", "spec:\n  replicas: 3\n  sel")
+    template = template.replace(
+        "    spec:\n", f"    spec:\n      affinity: {json.dumps(affinity)}\n"
+    )
+    files = build_files() | configure_node(maxCount=2) | {TEMPLATE: template}
+    run = check_edit(files, NEW_VALUE)
+    assert (run.status, run.rules) == (1, ["QOS815"])
+
+
 def test_policy_that_reads_the_image_gives_the_same_verdict(check_edit):
     container = {"(image)": "app:v2", "resources": {"requests": {"cpu": "9"}}}
     rule = {

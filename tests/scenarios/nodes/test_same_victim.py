@@ -84,6 +84,17 @@ def test_first_victim_of_the_kernel_is_that_of_a_simulation(history, seed):
     assert (first["pod"], first["killedFirst"]) == (pod, victim["process"])
 
 
+@pytest.mark.parametrize(("reserved", "first"), [("0", "small"), ("6Gi", "large")])
+def test_score_counts_in_thousandths_of_what_runs_out(history, reserved, first):
+    # The scores differ by 188. That is 1.5Gi of the node, but only 385Mi of a cgroup of 2Gi.
+    apps = build_sized("small", ("64Mi", "1Gi")), build_sized("large", ("1600Mi", "2Gi"))
+    pool = build_pool(count=None, maximum=None)
+    pool["kubelet"]["kubeReserved"] = {"memory": reserved}
+    history.commit(configure(pool) | write(*apps))
+    [ranking] = run_json(history, "rank")["rankings"]
+    assert (ranking["orderedBy"], ranking["rows"][0]["pod"].rpartition("/")[2]) == ("kernel", first)
+
+
 def test_no_rule_reads_the_kernels_order(history):
     history.commit(K3S | write(*APPS))
     history.commit(write(*APPS[:2], build_sized("search", ("1Gi", "7Gi")), APPS[3]))

@@ -83,6 +83,16 @@ def test_lost_node_is_an_answer_and_no_finding(history, count, app, summary):
     assert list_messages(history) == []
 
 
+def test_lost_node_is_the_one_with_the_most_memory(history):
+    pools = build_pool("small", 1, 1, memory="4Gi"), build_pool("large", 1, 1, memory="16Gi")
+    history.commit(configure(*pools) | write(build_app("web", 6)))
+    losses = [nodes["oneNodeLost"] for nodes in explain_nodes(history)["nodes"]]
+    assert {
+        "hasShortage": True,
+        "summary": "the pods cannot all run: 6Gi of 4Gi of memory.",
+    } in losses
+
+
 def test_what_is_not_counted_comes_first(history):
     chart = {"repoURL": "https://charts.example", "chart": "metrics", "targetRevision": "1.0.0"}
     files = write(

@@ -37,17 +37,21 @@ class ExampleResult(NamedTuple):
     failed_checks: tuple[str, ...] = ()
 
 
-def run_example(example: RuleExample, plugins: PluginRegistry) -> ExampleResult:
+def check_example(example: RuleExample, plugins: PluginRegistry) -> Report:
     """Check an example in a temporary directory, using its own config if it has one.
 
     Raises:
         PluginError: A file cannot be written inside that directory.
     """
     if example.is_change:
-        report = _check_change_example(example, plugins)
-    else:
-        with _create_temp_project(example.files) as project:
-            report = Project(RunSpec(_load_example_config(project, plugins))).check().report
+        return _check_change_example(example, plugins)
+    with _create_temp_project(example.files) as project:
+        return Project(RunSpec(_load_example_config(project, plugins))).check().report
+
+
+def run_example(example: RuleExample, plugins: PluginRegistry) -> ExampleResult:
+    """Return an example's marked findings and its actual ones; raise like `check_example`."""
+    report = check_example(example, plugins)
     return ExampleResult(
         frozenset(example.parse_markers()),
         frozenset(

@@ -71,12 +71,6 @@ class CheckKind:
     """Whether its subjects are input that was not parsed or rendered, rather than objects."""
     needs: Fact | None = None
     """What must be known about the pods of a workload. The check is not called for the others."""
-    ignores_images: bool = False
-    """Whether its built-in rules are left out for a change that only updates images.
-
-    Such a rule reads nothing that `project.selection.image_updates` calls harmless. Its findings
-    are at an amount or a key, and not at an entry that contains an image.
-    """
 
     def iter_subjects(self, run: CheckInput) -> Iterator[CheckSubject]:
         """Yield the subjects of a run that have what the kind needs."""
@@ -148,7 +142,6 @@ CHECK_KINDS = (
         subjects.collect_clusters,
         Extent.PRIORITIES,
         _has_prioritized_job,
-        ignores_images=True,
     ),
     CheckKind(
         "check_cluster",
@@ -156,14 +149,9 @@ CHECK_KINDS = (
         subjects.collect_clusters,
         Extent.CLUSTER,
         _has_rival_pods,
-        ignores_images=True,
     ),
     CheckKind(
-        "check_repository",
-        "tuple[EvaluatedCluster, ...]",
-        subjects.collect_project,
-        Extent.PROJECT,
-        ignores_images=True,
+        "check_repository", "tuple[EvaluatedCluster, ...]", subjects.collect_project, Extent.PROJECT
     ),
     CheckKind("check_node", "NodeConfiguration", subjects.collect_nodes),
     CheckKind("check_unread_value", "UnreadValue", subjects.collect_unread_values),
@@ -182,7 +170,6 @@ CHECK_KINDS = (
         subjects.collect_usage,
         requires=Input.USAGE,
         needs=Fact.AMOUNTS,
-        ignores_images=True,
     ),
     CheckKind(
         "check_change",
@@ -191,7 +178,6 @@ CHECK_KINDS = (
         Extent.CLUSTER,
         _has_nodes,
         requires=Input.CHANGE,
-        ignores_images=True,
     ),
     CheckKind(
         "check_changes",
@@ -201,7 +187,6 @@ CHECK_KINDS = (
         _has_nodes,
         requires=Input.CHANGE,
         filter=Filter.NOTHING,
-        ignores_images=True,
     ),
     COVERAGE_CHECK,
     CheckKind(

@@ -8,7 +8,8 @@ show that neither can happen. Each lists what is known to be harmless:
     objects  a Deployment's image and version label differ, and nothing else does
     pods     admission gives the same pod, although a policy may have read the image
 
-If a test fails, the whole cluster is loaded. `CheckKind.ignores_images` marks these rules.
+If a test fails, the whole cluster is loaded. The same happens if a rule reads the cluster, but its
+page lacks the trait `ignores-images`.
 """
 
 from __future__ import annotations
@@ -36,20 +37,20 @@ _IMAGE_LINE = re.compile(
         (?P<comment> \s+\#.* | \s* )""",
     re.VERBOSE,
 )
-_HARMLESS_FIELD = re.compile(
-    r"""  .* \.image
-        | .* [cC]ontainers\.\d+\. (env\.\d+\.value | args\.\d+ | command\.\d+)
-        | .* \.metadata\.labels\. (.*/)? (version | chart)
-        | .* \.metadata\.annotations\.checksum .*
-        # What follows reaches a pod only through a render or admission, which are compared too.
-        | ConfigMap\.data\. .*
-        | (Application | HelmRelease | Kustomization) \.metadata\.annotations\. .*
-        | (HelmRelease | Kustomization) \.spec\. (values | images) \. .*
-        | Application (Set\.spec\.template)? \.spec\.sources? (\.\d+)? \. (helm | kustomize) \. .*
-    """,
-    re.VERBOSE,
+HARMLESS_FIELDS = (
+    r".*\.image",
+    r".*[cC]ontainers\.\d+\.env\.\d+\.value",
+    r".*[cC]ontainers\.\d+\.(args|command)\.\d+",
+    r".*\.metadata\.labels\.(.*/)?(version|chart)",
+    r".*\.metadata\.annotations\.checksum.*",
+    # What follows reaches a pod only through a render or admission, which are compared too.
+    r"ConfigMap\.data\..*",
+    r"(Application|HelmRelease|Kustomization)\.metadata\.annotations\..*",
+    r"(HelmRelease|Kustomization)\.spec\.(values|images)\..*",
+    r"Application(Set\.spec\.template)?\.spec\.sources?(\.\d+)?\.(helm|kustomize)\..*",
 )
-"""The kind and path of the fields that a new tag usually moves, joined by dots."""
+"""Patterns for the kind and path of the fields that a new tag usually moves, joined by dots."""
+_HARMLESS_FIELD = re.compile("|".join(HARMLESS_FIELDS))
 
 
 def edits_only_image_lines(change: Change, before: RevisionLoader, after: RevisionLoader) -> bool:

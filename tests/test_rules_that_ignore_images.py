@@ -142,9 +142,11 @@ def test_harmless_fields_change_no_finding(page, example):
 
 def test_rule_that_reads_a_heap_flag_could_not_have_the_trait():
     [page] = (page for page in PAGES if page.code == "QOS413")
+    usage = {"shop/Deployment/web/app": {"memory": "100Mi", "days": 14, "oomKills": 0}}
+    snapshot = json.loads(format_snapshot({}, date=str(date.today()))) | {"usage": usage}
     files = {
-        ".qoslint.yaml": "rules: {select: [QOS413]}",
-        "qoslint-snapshot.yaml": format_snapshot({"web": "100Mi"}, date=str(date.today())),
+        ".qoslint.yaml": "{rules: {select: [QOS413]}, snapshot: live.yaml}",
+        "live.yaml": json.dumps(snapshot),
         "web.yaml": tagged_deployment("web", memory="2Gi # ~ QOS413"),
     }
     with pytest.raises(AssertionError, match="the findings depend"):

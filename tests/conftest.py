@@ -26,7 +26,7 @@ from qoslint.project.selection.types import Selection
 from qoslint.renderers.helm import renderers
 from qoslint.renderers.records import HelmRenderer
 
-pytest_plugins = ["pytester", "tests.programs"]
+pytest_plugins = ["pytester", "tests.programs", "tests.reuse.fixtures"]
 
 settings.register_profile("untimed", deadline=None)
 settings.load_profile("untimed")
@@ -34,7 +34,7 @@ settings.load_profile("untimed")
 # The command line disables garbage collection for speed. In-process runs need less of it too.
 gc.set_threshold(50_000)
 
-# Use the embedded renderers whatever is on the PATH. Set the variable to test other binaries.
+# Use the embedded renderers whatever is on the PATH. `nox -s slow` names a real Kustomize here.
 os.environ.setdefault("QOSLINT_RENDERER_PATH", "")
 
 _PYPROJECT = tomllib.loads((Path(__file__).parents[1] / "pyproject.toml").read_text("utf-8"))
@@ -166,7 +166,7 @@ def cached(repository, tmp_path_factory):
 
 
 @pytest.fixture
-def wait_for_limits(monkeypatch):
+def wait_for_limits(monkeypatch, own_renderers):
     """Make each program that qoslint starts wait for its limits, and fail if it gets none.
 
     qoslint sets the limits just after a program starts. On a busy machine, the program could

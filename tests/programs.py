@@ -73,7 +73,7 @@ def require_variable(name):
 
 
 @pytest.fixture(params=["embedded", "helm-3", "helm-4"])
-def each_renderer(request, monkeypatch, tmp_path_factory):
+def each_renderer(request, monkeypatch, tmp_path_factory, own_renderers):
     """Run a test with the embedded renderers, and with each real Helm beside a real Kustomize."""
     programs = tmp_path_factory.mktemp("renderers")
     if request.param != "embedded":

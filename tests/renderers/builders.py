@@ -7,6 +7,7 @@ from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
+from tests.reuse.fixtures import REUSE_EVENT
 
 BUILTIN_PLUGINS = load_builtin_plugins()
 CANARY = "canary-7f3a91c2"
@@ -86,7 +87,7 @@ OVERLAY = {
 
 
 def _record_process(event, arguments):
-    if event == "subprocess.Popen":
+    if event in ("subprocess.Popen", REUSE_EVENT):
         STARTED_COMMANDS.append(arguments[1])
 
 

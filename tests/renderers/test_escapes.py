@@ -26,7 +26,7 @@ from qoslint.renderers.kustomize.renderers import find_kustomize_renderer
 from qoslint.renderers.records import ChartSpec, Overlay
 from tests.renderers.conftest import write_files
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("own_renderers")]
 
 SECRET = "xyzzy-plugh"
 POD = "{apiVersion: v1, kind: Pod, metadata: {name: pod}}"

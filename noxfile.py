@@ -29,6 +29,12 @@ RENDERERS = {
     "kubectl-1.32": "kubernetes-client ==1.32.3",
     "kubectl-1.34": "kubernetes-client ==1.34.3",
 }
+SHARDS = {
+    "servers": ("tests/argocd", "tests/control_plane", "tests/remote"),
+    "delivery": ("tests/bench", "tests/delivery", "tests/reports"),
+    "commands": ("tests/cli", "tests/fixing", "tests/project"),
+}
+"""The parts of the slow tier that GitHub runs as separate jobs. One more job has all the rest."""
 
 
 @nox.session
@@ -185,11 +191,30 @@ def _test_source_archive(session: nox.Session, python: Path, resolution: str) ->
 @nox.session
 def slow(session: nox.Session) -> None:
     """Run the slow tests, with real renderers, hooks and servers, and a current Git."""
+    _run_slow_tests(session, *session.posargs)
+
+
+@nox.session(default=False)
+@nox.parametrize("name", [nox.param(name, id=name) for name in (*SHARDS, "rest")])
+def shard(session: nox.Session, name: str) -> None:
+    """Run one part of the slow tests."""
+    rest = [f"--ignore={path}" for paths in SHARDS.values() for path in paths]
+    _run_slow_tests(session, *SHARDS.get(name, rest), *session.posargs)
+
+
+@nox.session(default=False)
+def seeds(session: nox.Session) -> None:
+    """Compare all generated inputs with a real control plane. `slow` tries only a sample."""
+    session.env["QOSLINT_TEST_ALL_SEEDS"] = "1"
+    _run_slow_tests(session, *session.posargs or ["tests/control_plane"])
+
+
+def _run_slow_tests(session: nox.Session, *arguments: str) -> None:
     # An extra worker uses the time in which others wait for servers and time limits. By default,
     # files with few tests would run last, and some of those take longest.
     scheduling = (f"--numprocesses={(os.cpu_count() or 1) + 1}", "--no-loadscope-reorder")
     session.run(
-        *("pytest", "-q", "-m", "slow and not corpus", *scheduling, *session.posargs),
+        *("pytest", "-q", "-m", "slow and not corpus", *scheduling, *arguments),
         env=_install_tools(session),
     )
 
@@ -242,13 +267,10 @@ def _install_tools(session: nox.Session) -> dict[str, str]:
         if not (renderers / name).exists():
             (renderers / name).symlink_to(_install_conda(session, name, spec) / name.split("-")[0])
     # Only Git goes on the PATH, because its environment also has programs such as openssl.
-    git = TOOLS / "current-git" / "git"
-    if not git.exists():
-        git.parent.mkdir(exist_ok=True)
-        git.symlink_to(_install_conda(session, "git", GIT) / "git")
+    git = _link_alone(_install_conda(session, "git", GIT) / "git", "current-git")
     modules = _install_npm(session, "frontend", *FRONTEND_TOOLS)
     env = {
-        "PATH": os.pathsep.join((str(git.parent), os.environ["PATH"])),
+        "PATH": os.pathsep.join((str(git), os.environ["PATH"])),
         "QOSLINT_TEST_RENDERERS": str(renderers),
         "QOSLINT_TEST_DEPLOYERS": str(_install_conda(session, "deployers", *DEPLOYERS)),
         "QOSLINT_TEST_FLUX": str(_install_conda(session, "flux", FLUX)),
@@ -265,7 +287,19 @@ def _install_tools(session: nox.Session) -> dict[str, str]:
             _install_conda(session, "control-plane", *CONTROL_PLANE)
         )
         env["QOSLINT_TEST_ARGOCD"] = str(_install_conda(session, "argocd", *ARGO_CD))
+        # Kustomize starts faster than the embedded kubectl, which the fast tests use.
+        kustomize = _link_alone(TOOLS / "argocd/bin/kustomize", "only-kustomize")
+        env["QOSLINT_RENDERER_PATH"] = str(kustomize)
     return env
+
+
+def _link_alone(program: Path, name: str) -> Path:
+    """Return a directory that has only one program."""
+    link = TOOLS / name / program.name
+    if not link.exists():
+        link.parent.mkdir(exist_ok=True)
+        link.symlink_to(program)
+    return link.parent
 
 
 def _install_conda(session: nox.Session, name: str, *specs: str) -> Path:

@@ -171,11 +171,14 @@ def test_an_old_example_snapshot_only_adds_a_notice(examples, tmp_path, monkeypa
 
 
 def test_ci_runs_every_default_session():
-    sessions = re.findall(r"@nox.session\ndef (\w+)", (ROOT / "noxfile.py").read_text("utf-8"))
+    noxfile = (ROOT / "noxfile.py").read_text("utf-8")
+    sessions = re.findall(r"@nox.session\ndef (\w+)", noxfile)
     named = re.findall(r"nox -s ([a-z ]+)", (ROOT / ".ci/run").read_text("utf-8"))
     assert set(" ".join(named).split()) >= set(sessions) > {"slow"}
     jobs = load_yaml((ROOT / ".github/workflows/ci.yml").read_text("utf-8"))["jobs"]
-    assert sorted(jobs["session"]["strategy"]["matrix"]["session"]) == sorted(sessions)
+    shards = [f"shard({name})" for name in (*re.findall(r'"(\w+)": \("tests/', noxfile), "rest")]
+    expected = {*sessions, *shards} - {"slow"}
+    assert set(jobs["session"]["strategy"]["matrix"]["session"]) == expected
 
 
 def test_troubleshooting_quotes_messages_that_exist():

@@ -13,13 +13,24 @@ jobs:
   session:
     name: nox -s ${{ matrix.session }}
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 30
     permissions:
       contents: read # to check it out
     strategy:
       fail-fast: false
       matrix:
-        session: [lint, types, layers, frontend, workflows, newest, lowest, slow]
+        session:
+          - lint
+          - types
+          - layers
+          - frontend
+          - workflows
+          - newest
+          - lowest
+          - shard(servers)
+          - shard(delivery)
+          - shard(commands)
+          - shard(rest)
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -30,7 +41,7 @@ jobs:
       - name: Install qoslint
         run: python -m pip install --upgrade pip && python -m pip install --editable '.[embedded]' --group ci
       - name: Install the programs of the slow tier
-        if: matrix.session == 'slow'
+        if: startsWith(matrix.session, 'shard')
         run: .ci/install-packages
       - name: Run the session
         env:

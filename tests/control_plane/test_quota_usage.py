@@ -22,6 +22,7 @@ from tests.scenarios.quotas.builders import (
     explain_quotas,
     list_needs,
 )
+from tests.seeds import HAS_ALL_SEEDS
 
 pytestmark = pytest.mark.slow
 
@@ -146,7 +147,8 @@ def are_all_pods_created(server):
 
 @pytest.mark.usefixtures("controllers")
 def test_generated_namespaces_agree_with_the_controller(server, history):
-    namespaces = {f"team-{n}": generate_namespace(f"team-{n}") for n in range(100)}
+    names = [f"team-{number}" for number in range(100 if HAS_ALL_SEEDS else 25)]
+    namespaces = {name: generate_namespace(name) for name in names}
     gold = build_object("PriorityClass", "gold", None, "scheduling.k8s.io/v1", value=9)
     files = {f"{name}.yaml": dump(*own, *quotas) for name, (own, quotas) in namespaces.items()}
     history.commit(files | {"gold.yaml": dump(gold)})
@@ -165,6 +167,6 @@ def test_generated_namespaces_agree_with_the_controller(server, history):
         time.sleep(1)
 
     assert differences == {}
-    assert len(explained) == 200
+    assert len(explained) == 2 * len(names)
     counted = {key for quota in explained for key, need in list_needs(quota).items() if need}
     assert counted >= {*KEYS, *OBJECT_KEYS, *GENERATED_KEYS}

@@ -21,10 +21,11 @@ from tests.builders import build_object
 from tests.control_plane.crowded_clusters import PRIORITY_CLASSES, UNITS, generate_cluster
 from tests.control_plane.servers import run_component
 from tests.scenarios.quotas.builders import dump
+from tests.seeds import HAS_ALL_SEEDS
 
 pytestmark = pytest.mark.slow
 
-CLUSTERS = 80
+CLUSTERS = 80 if HAS_ALL_SEEDS else 16
 SEED = os.environ.get("QOSLINT_TEST_SCHEDULER_SEED", "0")
 CONTROLLERS = "deployment,replicaset,statefulset,daemonset"
 QUIET_SECONDS = 3
@@ -211,6 +212,7 @@ def test_a_pod_waits_in_each_reported_cluster(server, qoslint, tmp_path):
     # A rollout was not tried if the scheduler had left a pod waiting before it.
     confirmed = Counter(proofs[name] for name in waiting if proofs[name] != "rollout")
     confirmed["rollout"] = len(rollouts)
-    assert confirmed.total() >= 60
-    assert all(confirmed[proof] >= 3 for proof in PROOFS), confirmed
-    assert {cluster.scarce for cluster in clusters if proofs[cluster.name] == "sum"} == set(UNITS)
+    assert confirmed.total() >= CLUSTERS * 3 // 4
+    assert all(confirmed[proof] >= (3 if HAS_ALL_SEEDS else 1) for proof in PROOFS), confirmed
+    scarce = {cluster.scarce for cluster in clusters if proofs[cluster.name] == "sum"}
+    assert scarce == set(UNITS) or not HAS_ALL_SEEDS

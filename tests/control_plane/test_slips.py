@@ -9,6 +9,7 @@ import pytest
 
 from tests.control_plane.slips.oracle import MUST_FAIL, Oracle, is_miss, run_hook
 from tests.programs import require_variable
+from tests.seeds import HAS_ALL_SEEDS
 
 pytestmark = pytest.mark.slow
 
@@ -33,10 +34,11 @@ def test_the_hook_blocks_harmful_slips(
     repository.commit()
     oracle = Oracle(repository.root, CLUSTERS[example], server, tmp_path_factory.mktemp("oracle"))
 
-    slips = list(oracle.iter_slips(SEED, 14))
+    slips = list(oracle.iter_slips(SEED, 14 if HAS_ALL_SEEDS else 5))
     answers = [run_hook(repository.root, slip, [sys.executable, "-m", "qoslint"]) for slip in slips]
 
     results = zip(slips, answers, strict=True)
     misses = [(slip.effect, answer, slip.text) for slip, answer in results if is_miss(slip, answer)]
     assert not misses, misses
-    assert len({slip.effect for slip in slips}.intersection(MUST_FAIL)) >= 2
+    harms = {slip.effect for slip in slips}.intersection(MUST_FAIL)
+    assert len(harms) >= (2 if HAS_ALL_SEEDS else 1)

@@ -64,7 +64,7 @@ def load_steps(file):
 def test_workflows_use_existing_action_inputs(file):
     names = "./", f"{REPOSITORY_NAME}@v0.1.0"
     uses = [step for step in load_steps(file) if step.get("uses") in names]
-    assert uses or file.endswith(("release.yml", "snapshot.yml", "public-charts.yml"))
+    assert uses or file.endswith(("release.yml", "snapshot.yml", "public-charts.yml", "seeds.yml"))
     assert [
         name for step in uses for name in step.get("with", {}) if name not in ACTION["inputs"]
     ] == []

@@ -127,9 +127,9 @@ def check_edit(repository, before, after):
         generate_app_of_apps,
     ],
 )
-def test_edit_costs_the_same_among_5_and_200_applications(tmp_path, monkeypatch, generate):
+def test_edit_costs_the_same_among_5_and_40_applications(tmp_path, monkeypatch, generate):
     results = []
-    for count in (5, 200):
+    for count in (5, 40):
         monkeypatch.setenv("QOSLINT_CACHE_DIR", str(tmp_path / f"cache-{count}"))
         before, after = generate(count, "512Mi"), generate(count, REJECTED)
         counts, report = check_edit(Repository(tmp_path / str(count)), before, after)

@@ -11,7 +11,7 @@ import pytest
 from tests.conftest import Repository
 from tests.scenarios.inputs.builders import sized_pod
 
-SCRIPT = Path(__file__).parent.parent / "bench" / "ecosystem.py"
+SCRIPT = Path(__file__).parents[2] / "bench" / "ecosystem.py"
 REJECTED = {"rule": "QOS213", "path": "b.yaml", "verdict": "true"}
 
 pytestmark = pytest.mark.slow

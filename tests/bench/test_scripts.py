@@ -14,7 +14,7 @@ import pytest
 
 from tests.programs import require_program, require_variable
 
-ROOT = Path(__file__).parent.parent
+ROOT = Path(__file__).parents[2]
 BENCH = ROOT / "bench"
 SCRIPTS = sorted(BENCH.glob("*.py"))
 LIBRARIES = ("chart_history", "generate")

@@ -7,8 +7,8 @@ also find three replicas with a host port on two nodes.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Self
 
+from qoslint.analysis.budgets.node_keys import EXCLUSIVE, NodeKey
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.manifests.selectors import matches_labels, parse_label_selector
 from qoslint.cluster.nodes.placement import HOSTNAME_LABEL
@@ -19,20 +19,7 @@ _PER_POD_LABELS = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod
 _ANY_ADDRESS = ("", "0.0.0.0")
 
 
-class ExclusiveKey(str):
-    """A phrase such as `host port 80/TCP`, which is equal for the pods that exclude each other."""
-
-    spans_revisions: bool
-    """Whether an old pod also excludes the pod that replaces it."""
-
-    def __new__(cls, phrase: str, *, spans_revisions: bool = True) -> Self:
-        """Store the phrase."""
-        self = super().__new__(cls, phrase)
-        self.spans_revisions = spans_revisions
-        return self
-
-
-def iter_exclusive_keys(evaluated: EvaluatedWorkload) -> Iterator[ExclusiveKey]:
+def iter_exclusive_keys(evaluated: EvaluatedWorkload) -> Iterator[NodeKey]:
     """Yield what each pod of a workload needs for itself on its node."""
     spec = evaluated.workload.pod_spec
     yield from _iter_host_ports(spec, evaluated.label)
@@ -41,10 +28,10 @@ def iter_exclusive_keys(evaluated: EvaluatedWorkload) -> Iterator[ExclusiveKey]:
     if own and evaluated.workload.object.metadata.get("name"):
         spans_revisions = any(_selects_all_revisions(term, evaluated) for term in own)
         phrase = f"the anti-affinity of {evaluated.label}"
-        yield ExclusiveKey(phrase, spans_revisions=spans_revisions)
+        yield NodeKey(phrase, EXCLUSIVE, spans_revisions=spans_revisions)
 
 
-def _iter_host_ports(spec: Fields, owner: str) -> Iterator[ExclusiveKey]:
+def _iter_host_ports(spec: Fields, owner: str) -> Iterator[NodeKey]:
     """Follow `pkg/scheduler/util/utils.go GetHostPorts` (v1.34).
 
     A port on one address is counted only among the pods of its owner. The key is printed, and so
@@ -60,7 +47,7 @@ def _iter_host_ports(spec: Fields, owner: str) -> Iterator[ExclusiveKey]:
             if type(number) is int and number > 0:
                 place = "" if address in _ANY_ADDRESS else f" of {owner}"
                 protocol = get_str(port, "protocol") or "TCP"
-                yield ExclusiveKey(f"host port {number}/{protocol}{place}")
+                yield NodeKey(f"host port {number}/{protocol}{place}", EXCLUSIVE)
 
 
 def _repels_own_pods(term: Fields, evaluated: EvaluatedWorkload) -> bool:

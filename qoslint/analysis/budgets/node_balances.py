@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
-from qoslint.analysis.budgets.exclusive import ExclusiveKey
 from qoslint.analysis.budgets.loads import Demand, Omission
+from qoslint.analysis.budgets.node_keys import SLOTS, to_node_key
 from qoslint.analysis.budgets.nodes import (
     ClusterLoads,
     NodeLoad,
@@ -81,7 +81,8 @@ class NodeBalance(Balance):
     def blocked(self) -> Sequence[BlockedActivity]:
         """The rollouts for which QOS815 finds no room."""
         stalled = (item for load, item in self.loads.stalled_updates if load is self.load)
-        return [BlockedActivity(Activity.ROLLOUT, i.share, i.key or PODS) for i in stalled]
+        keys = {item.share: PODS if item.key is SLOTS else item.key for item in stalled}
+        return [BlockedActivity(Activity.ROLLOUT, share, key) for share, key in keys.items()]
 
     def has_tried(self, activity: BlockedActivity) -> bool:
         """Return whether its workload still runs here, and no set of nodes blocks its rollout."""
@@ -141,7 +142,7 @@ def balance_resources(load: NodeLoad) -> dict[str, KeyBalance]:
     """Return the allocatable amount and the need of each resource of some nodes."""
     balances = {}
     for key, limit in load.budget.limits.items():
-        if not isinstance(key, ExclusiveKey):
+        if not to_node_key(key).kind.is_exclusive:
             balances[key] = KeyBalance(key, limit, load.demand.get_need(key), is_computed=True)
     return balances
 

@@ -6,8 +6,8 @@ from collections.abc import Container, Iterator, Sequence
 from operator import attrgetter, itemgetter
 
 from qoslint.analysis.budgets.amounts import format_total
-from qoslint.analysis.budgets.exclusive import ExclusiveKey
-from qoslint.analysis.budgets.node_shares import COMMON_RESOURCES, NodeShare
+from qoslint.analysis.budgets.node_keys import NodeKey
+from qoslint.analysis.budgets.node_shares import NodeShare
 from qoslint.analysis.budgets.nodes import (
     BlockedPods,
     NodeLoad,
@@ -33,8 +33,6 @@ from qoslint.core.results.findings import (
 )
 from qoslint.core.run_cache import cache_for_run
 from qoslint.core.text import format_count, join_truncated, join_with_or
-from qoslint.k8s.api.pod import is_hugepage
-from qoslint.k8s.kubelet.allocatable import PODS
 
 _MAX_RELATED = 3
 
@@ -78,7 +76,7 @@ def _report_excess(
 def suggest_room(load: NodeLoad, share: NodeShare, cluster: Cluster) -> str:
     """Return the advice for an excess, beginning with how many pods of one workload may fit."""
     key, users = _list_largest_users(load)
-    if isinstance(key, ExclusiveKey) and any(user.is_daemon for user in users):
+    if key.kind.is_exclusive and any(user.is_daemon for user in users):
         names = join_truncated(user.label for user in users)
         return (
             f"Give {names} different ports or nodes. A DaemonSet takes its port on new nodes too."
@@ -94,7 +92,7 @@ def suggest_room(load: NodeLoad, share: NodeShare, cluster: Cluster) -> str:
     return " ".join(advice)
 
 
-def _list_largest_users(load: NodeLoad) -> tuple[str, list[NodeShare]]:
+def _list_largest_users(load: NodeLoad) -> tuple[NodeKey, list[NodeShare]]:
     """Return the key of the proof, and the shares that it counts, the largest first."""
     least = 1
     if load.shortfalls:
@@ -103,7 +101,7 @@ def _list_largest_users(load: NodeLoad) -> tuple[str, list[NodeShare]]:
         assert load.missing_slots is not None
         _, _, key, least, share = load.missing_slots
         if share:
-            return "", [share]
+            return key, [share]
     users = [i for i in load.shares if i.count and i.compute_usage(key, 1) >= least]
     return key, sorted(users, key=lambda share: -share.compute_usage(key))
 
@@ -119,12 +117,14 @@ def describe_excess(load: NodeLoad, owner: str = "") -> str:
         key = choose_scarcest_key(load)
         needed = format_total(load.demand.get_need(key).minimum, key)
         limit = format_total(load.budget.limits[key].nanos, key)
-        if isinstance(key, ExclusiveKey):
-            return f"{key} needs a node for each of {needed} pods, and {nodes} {hold} only {limit}"
-        if key == PODS:
-            return f"there are at least {needed} pods, and {nodes} {hold} {limit}"
-        resource = format_resource_name(key)
-        return f"they request at least {needed} of {resource}, and {nodes} {have} {limit}"
+        return key.kind.excess.format(
+            name=format_resource_name(key),
+            needed=needed,
+            limit=limit,
+            nodes=nodes,
+            have=have,
+            hold=hold,
+        )
     assert load.missing_slots is not None
     pods, slots, key, size, share = load.missing_slots
     if share:
@@ -142,8 +142,8 @@ def _choose_owner(load: NodeLoad) -> str:
     return "its" if len(load.pools) == 1 else "their"
 
 
-def _suggest_less(key: str, users: Sequence[NodeShare]) -> str:
-    if isinstance(key, ExclusiveKey) or key in ("", PODS):
+def _suggest_less(key: NodeKey, users: Sequence[NodeShare]) -> str:
+    if not key.kind.is_request:
         pods = join_truncated([f"{share.count} for {share.label}" for share in users])
         return f"Reduce the number of pods: {pods}."
     sizes = [
@@ -153,30 +153,23 @@ def _suggest_less(key: str, users: Sequence[NodeShare]) -> str:
     return f"Reduce the replicas or the requests: {join_truncated(sizes)}."
 
 
-def _suggest_more(load: NodeLoad, key: str) -> str:
+def _suggest_more(load: NodeLoad, key: NodeKey) -> str:
     """Say how to correct the profiles, in case the real nodes hold more."""
     field = "raise maxCount" if load.has_maximum else "state their maximum as maxCount"
     advice = f"If there can be more nodes, {field}, or declare the other pool."
-    return " ".join((advice, *_suggest_capacity(key)))
-
-
-def _suggest_capacity(key: str) -> Iterator[str]:
-    if key == PODS:
-        yield "If a node can run more pods, state its maxPods."
-    elif key and not (isinstance(key, ExclusiveKey) or key in COMMON_RESOURCES or is_hugepage(key)):
-        yield "If pods share a device, declare the amount that the node advertises."
+    return " ".join((advice, *key.kind.capacity_advice))
 
 
 def _suggest_other_update(stalled: Sequence[BlockedPods]) -> str:
     """Return the advice for all workloads of one finding, whose strategies may differ."""
-    needs_node = any(isinstance(item.key, ExclusiveKey) for item in stalled)
+    needs_node = any(item.key.kind.is_exclusive for item in stalled)
     remedies = ["Add a node" if needs_node else "Make room on the nodes"]
     remedies += dict.fromkeys(item.share.surge.remedy for item in stalled)
     sentences = []
     if any(item.share.evaluated.workload.controller.kind == "Deployment" for item in stalled):
         remedies.append("use the strategy Recreate")
         sentences.append("Without a surge pod, an old pod stops before its successor is ready.")
-    capacities = (text for item in stalled for text in _suggest_capacity(item.key))
+    capacities = (text for item in stalled for text in item.key.kind.capacity_advice)
     return " ".join((f"{join_with_or(remedies)}.", *sentences, *dict.fromkeys(capacities)))
 
 
@@ -218,13 +211,9 @@ def _report_capped_autoscaler(load: NodeLoad, blocked: BlockedPods, cluster: Clu
     )
 
 
-def _describe_lack(load: NodeLoad, key: str) -> str:
-    """Return a clause that `for its surge pod` can follow."""
-    nodes = load.budget.label
-    if isinstance(key, ExclusiveKey):
-        return f"on {nodes}, {key} leaves no node"
-    what = "room" if key in ("", PODS) else format_resource_name(key)
-    return f"{nodes} {'has' if len(load.pools) == 1 else 'have'} too little {what} left"
+def _describe_lack(load: NodeLoad, key: NodeKey) -> str:
+    have = "has" if len(load.pools) == 1 else "have"
+    return key.kind.lack.format(name=format_resource_name(key), nodes=load.budget.label, have=have)
 
 
 def _relate_profiles(load: NodeLoad) -> tuple[RelatedField, ...]:
@@ -238,10 +227,10 @@ def _relate_profiles(load: NodeLoad) -> tuple[RelatedField, ...]:
     return tuple(related)
 
 
-def _locate_share(share: NodeShare, key: str, cluster: Cluster) -> FieldRef:
+def _locate_share(share: NodeShare, key: NodeKey, cluster: Cluster) -> FieldRef:
     """Point at the number of pods if there are several, and otherwise at the request."""
-    is_request = key and key != PODS and not isinstance(key, ExclusiveKey)
-    if is_request and (share.count == 1 or share.is_daemon or share.evaluated.workload.built):
+    has_replicas = share.count != 1 and not (share.is_daemon or share.evaluated.workload.built)
+    if key.kind.is_request and not has_replicas:
         return share.evaluated.quantity_ref(find_largest_request(share.pod, key))
     for scaler in share.scalers:
         if not scaler.object.is_under(cluster.context_paths):

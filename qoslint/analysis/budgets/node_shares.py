@@ -15,6 +15,7 @@ from typing import TypeAlias
 
 from qoslint.analysis.budgets.exclusive import iter_exclusive_keys
 from qoslint.analysis.budgets.loads import Demand, Omission, PodShare
+from qoslint.analysis.budgets.node_keys import COMMON_RESOURCES
 from qoslint.analysis.budgets.pods import (
     PodUsers,
     build_pod_shares,
@@ -39,15 +40,13 @@ from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import get_at_path
 from qoslint.discovery.inference.variants import ENVIRONMENT_WORD, split_variant
 from qoslint.k8s.api.features import Features
-from qoslint.k8s.api.pod import CPU, EPHEMERAL_STORAGE, MEMORY, Pod, ResourceList
+from qoslint.k8s.api.pod import Pod, ResourceList
 from qoslint.k8s.api.pod_resources import pod_requests
 from qoslint.k8s.api.quantity import ZERO, QuantityFormat, new_quantity
 from qoslint.k8s.kubelet.allocatable import PODS
 from qoslint.source.files.worktree import STDIN
 
 ONE = new_quantity(1, QuantityFormat.DECIMAL_SI)
-COMMON_RESOURCES = frozenset({CPU, MEMORY, EPHEMERAL_STORAGE})
-"""Every node has these. It has devices and huge pages only if its profile says so."""
 _DEFAULT_SCHEDULERS = (None, "", "default-scheduler")
 
 

@@ -22,15 +22,9 @@ from itertools import chain
 from operator import attrgetter
 from typing import NamedTuple, cast
 
-from qoslint.analysis.budgets.exclusive import ExclusiveKey
 from qoslint.analysis.budgets.loads import Budget, Demand, Load, Share
-from qoslint.analysis.budgets.node_shares import (
-    COMMON_RESOURCES,
-    ONE,
-    NodeShare,
-    count_node_demand,
-    find_obstacle,
-)
+from qoslint.analysis.budgets.node_keys import COMMON_RESOURCES, SLOTS, NodeKey, to_node_key
+from qoslint.analysis.budgets.node_shares import ONE, NodeShare, count_node_demand, find_obstacle
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.nodes.profile import NodeProfile
@@ -59,7 +53,7 @@ class Pool(NamedTuple):
 
     def get_allocatable(self, key: str) -> int | None:
         """Return the most that one node has of a key, or None if that is unknown."""
-        if isinstance(key, ExclusiveKey):
+        if to_node_key(key).kind.is_exclusive:
             return ONE.nanos
         amount = self.kubelet.max_allocatable.get(key, None if key in COMMON_RESOURCES else ZERO)
         return None if amount is None else amount.nanos
@@ -70,7 +64,7 @@ class Slots(NamedTuple):
 
     pods: int
     slots: int
-    key: str = ""
+    key: NodeKey = SLOTS
     size: int = 0
     """The pods are those that request at least this much of `key`, or else those of `share`."""
     share: NodeShare | None = None
@@ -87,8 +81,8 @@ class BlockedPods(NamedTuple):
     share: NodeShare
     spare: int
     """The number of further pods that fit."""
-    key: str
-    """The key that allows the fewest, or "" if that differs between the profiles."""
+    key: NodeKey
+    """The key that allows the fewest."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -121,7 +115,7 @@ class NodeLoad(Load):
 
     def is_stated(self, key: str) -> bool:
         """Return whether the capacity for a key is certain, and not only a preset's default."""
-        is_exact = isinstance(key, ExclusiveKey) or key in COMMON_RESOURCES
+        is_exact = to_node_key(key).kind.is_exclusive or key in COMMON_RESOURCES
         return is_exact or all(key in pool.node.stated_capacity for pool in self.pools.values())
 
     def restrict(self, shares: Iterable[Share]) -> NodeLoad:
@@ -141,19 +135,19 @@ class NodeLoad(Load):
         """Return how many further pods of a share fit at most, if they need its usage of `keys`."""
         keys = list(keys)
         bounds = []
-        for key in keys:
+        for key in map(to_node_key, keys):
             size = share.compute_usage(key, 1)
             if size and key in self.budget.limits:
                 bounds.append(BlockedPods(share, self._room[key] // size, key))
                 bounds.append(BlockedPods(share, self._get_slots(key)[size].spare, key))
-        bounds.append(BlockedPods(share, self._count_own_slots(share, keys).spare, ""))
+        bounds.append(BlockedPods(share, self._count_own_slots(share, keys).spare, SLOTS))
         return min(bounds, key=attrgetter("spare"))
 
     def find_stalled_updates(self) -> Iterator[BlockedPods]:
         """Yield the workloads whose surge pods have no room. An autoscaler may change the surge."""
         surging = (i for i in self._replicas if i.count and i.surge.pods and not i.scalers)
         for share, load in self._pair_with_staying_pods(surging):
-            keys = (i for i in share.usage if not isinstance(i, ExclusiveKey) or i.spans_revisions)
+            keys = (key for key in share.usage if to_node_key(key).spans_revisions)
             if (blocked := load.count_spare_pods(share, keys)).spare < share.surge.pods:
                 yield blocked
 
@@ -213,7 +207,7 @@ class NodeLoad(Load):
             for pool in self.pools.values():
                 slots += pool.size * (self._count_node_slots(pool, key, size) or 0)
             if tightest is None or slots - pods < tightest.spare:
-                tightest = Slots(pods, slots, key, size)
+                tightest = Slots(pods, slots, to_node_key(key), size)
             by_size[size] = tightest
             pods -= counts[size]
         self._slots[key] = by_size
@@ -348,7 +342,7 @@ def _unite_overlapping(sets: Iterable[frozenset[str]]) -> list[frozenset[str]]:
     return unions
 
 
-def choose_scarcest_key(load: NodeLoad) -> str:
+def choose_scarcest_key(load: NodeLoad) -> NodeKey:
     """Return the key whose sum is exceeded most. A resource goes before an exclusive key.
 
     A certain capacity goes before an assumed one, because only the former can block a change.
@@ -357,8 +351,8 @@ def choose_scarcest_key(load: NodeLoad) -> str:
         load.shortfalls,
         key=lambda item: (
             load.is_stated(item.key),
-            not isinstance(item.key, ExclusiveKey),
+            not to_node_key(item.key).kind.is_exclusive,
             Fraction(item.needed, item.limit.nanos or 1),
         ),
     )
-    return scarcest.key
+    return to_node_key(scarcest.key)

@@ -17,6 +17,7 @@ from dataclasses import replace
 from functools import cached_property
 
 from qoslint.analysis.budgets.loads import Demand, Omission, Share
+from qoslint.analysis.budgets.node_keys import SLOTS
 from qoslint.analysis.budgets.node_problems import suggest_room
 from qoslint.analysis.budgets.node_shares import has_several_environments
 from qoslint.analysis.budgets.nodes import ClusterLoads, NodeLoad, compute_node_loads
@@ -172,10 +173,10 @@ def _has_blocked_update(loads: ClusterLoads, nodes: FullNodes) -> bool:
 
 
 def _measure_excess(load: NodeLoad) -> dict[str, int]:
-    """Return what is missing of each key, and under "" the number of missing slots."""
+    """Return what is missing of each key, and under SLOTS the number of missing slots."""
     missing = {item.key: item.excess for item in load.shortfalls}
     if load.missing_slots:
-        missing[""] = -load.missing_slots.spare
+        missing[SLOTS] = -load.missing_slots.spare
     return missing
 
 

@@ -23,6 +23,7 @@ from qoslint.analysis.budgets.room import (
     Activity,
     Balance,
     BlockedActivity,
+    BudgetId,
     KeyBalance,
     iter_blocked_activities,
 )
@@ -139,9 +140,18 @@ class QuotaBalance(Balance):
         return f"ResourceQuota {self.cluster.qualified_name(self.object)}"
 
     @property
+    def identity(self) -> BudgetId:
+        """Its name, and the chart, overlay or directory that defines it."""
+        return BudgetId(self.label, self.object.target)
+
+    @property
     def ref(self) -> FieldRef:
         """The field that a report points at."""
         return self.object.field_ref(("metadata", "name"))
+
+    def find_load(self, kind: GroupKind | None) -> QuotaLoad | None:
+        """Return the load of one kind of object, if a key counts that kind."""
+        return next((load for load in self.loads if load.kind == kind), None)
 
     def get_demand(self, key: str) -> Demand:
         """Return the demand of the kind of object that a key counts."""

@@ -53,6 +53,11 @@ class Share:
     surge: Surge = Surge()  # noqa: RUF009
     """The further pods that an update of the workload needs."""
 
+    @property
+    def sources(self) -> tuple[KubeObject, ...]:
+        """The objects that state their size and number."""
+        return (self.object,)
+
     def compute_usage(self, key: str, count: int | None = None) -> int:
         """Return the usage of `key`, by default for the minimum number."""
         return self.usage.get(key, ZERO).nanos * (self.count if count is None else count)
@@ -64,6 +69,12 @@ class PodShare(Share):
 
     evaluated: EvaluatedWorkload
     scalers: tuple[HorizontalAutoscaler, ...]
+
+    @property
+    def sources(self) -> tuple[KubeObject, ...]:
+        """The workload, its controller and its autoscalers."""
+        scalers = (scaler.object for scaler in self.scalers)
+        return (self.object, self.evaluated.workload.controller, *scalers)
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
@@ -248,9 +259,13 @@ class Load:
     budget: Budget
     demand: Demand
 
+    def with_demand(self, demand: Demand) -> Self:
+        """Return the load of another demand on the same budget."""
+        return replace(self, demand=demand)
+
     def with_shares(self, shares: Iterable[Share]) -> Self:
         """Return the load of other shares on the same budget."""
-        return replace(self, demand=Demand(tuple(shares)))
+        return self.with_demand(Demand(tuple(shares)))
 
     def with_limits(self, limits: Mapping[str, Quantity]) -> Self:
         """Return the same demand on other limits."""
@@ -258,7 +273,7 @@ class Load:
 
     def with_jobs(self) -> Self:
         """Return the load while the Jobs run."""
-        return replace(self, demand=self.demand.with_jobs)
+        return self.with_demand(self.demand.with_jobs)
 
     @cached_property
     def shortfalls(self) -> tuple[Shortfall, ...]:
@@ -266,6 +281,20 @@ class Load:
         limits, get_need = self.budget.limits, self.demand.get_need
         totals = (Shortfall(key, limits[key], get_need(key).minimum) for key in limits)
         return tuple(item for item in totals if item.excess > 0)
+
+    @cached_property
+    def excess(self) -> Mapping[str, int]:
+        """What is missing of each exceeded key."""
+        return {item.key: item.excess for item in self.shortfalls}
+
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether the demand certainly does not fit."""
+        return bool(self.excess)
+
+    def list_scarce_keys(self, share: Share) -> list[str]:
+        """Return the keys through which a share is part of the excess."""
+        return [key for key in self.excess if key in share.usage]
 
     def find_exceeding_alternative(self) -> Self | None:
         """Return the load with the `alternatives` of the first file whose replicas do not fit.

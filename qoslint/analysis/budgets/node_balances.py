@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import NamedTuple
 
@@ -21,7 +21,7 @@ from qoslint.analysis.budgets.nodes import (
     build_node_load,
     compute_node_loads,
 )
-from qoslint.analysis.budgets.room import Activity, Balance, BlockedActivity, KeyBalance
+from qoslint.analysis.budgets.room import Activity, Balance, BlockedActivity, BudgetId, KeyBalance
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.results.gaps import GapCause
@@ -59,6 +59,20 @@ class NodeBalance(Balance):
         """The display name, such as `Node profile general`."""
         noun = "Node profile" if len(self.load.pools) == 1 else "Node profiles"
         return f"{noun} {join_truncated(self.load.pools)}"
+
+    @property
+    def identity(self) -> BudgetId:
+        """The names of its profiles."""
+        return BudgetId(self.load.profiles)
+
+    def assemble_from(self, others: Sequence[NodeBalance]) -> NodeBalance | None:
+        """Return the same set at a revision in which no pod uses just these profiles."""
+        profiles = self.load.profiles
+        parts = [i for i in others if len(i.load.pools) == 1 and i.load.profiles <= profiles]
+        if len(parts) < len(profiles):
+            return None
+        pools = (pool for part in parts for pool in part.load.pools.values())
+        return replace(parts[0], load=build_node_load(pools, parts[0].loads.shares))
 
     @cached_property
     def keys(self) -> Mapping[str, KeyBalance]:

@@ -256,7 +256,6 @@ def _list_contributors(shares: Sequence[NodeShare], cluster: Cluster) -> tuple[O
     """Return the objects that state the size, the number and the nodes of some pods."""
     objects: list[KubeObject] = []
     for share in shares:
-        objects += share.object, share.evaluated.workload.controller
-        objects += (scaler.object for scaler in share.scalers)
+        objects += share.sources
         objects += list_binding_objects(share.evaluated.workload, cluster)
     return tuple(obj.id for obj in dict.fromkeys(objects))

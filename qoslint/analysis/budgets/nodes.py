@@ -108,19 +108,29 @@ class NodeLoad(Load):
         """Whether no pool can grow any further."""
         return all(pool.node.max_count for pool in self.pools.values())
 
-    @property
-    def is_exceeded(self) -> bool:
-        """Whether either proof holds."""
-        return bool(self.shortfalls or self.missing_slots)
+    @cached_property
+    def excess(self) -> Mapping[str, int]:
+        """What is missing by either proof. `SLOTS` has the number of pods without a slot."""
+        missing = {item.key: item.excess for item in self.shortfalls}
+        if self.missing_slots:
+            missing[SLOTS] = -self.missing_slots.spare
+        return missing
+
+    def list_scarce_keys(self, share: Share) -> list[str]:
+        """Return the keys through which a share is part of the excess."""
+        keys = super().list_scarce_keys(share)
+        if slots := self.missing_slots:
+            keys += (key for key in share.usage if slots.key in (key, SLOTS))
+        return keys
 
     def is_stated(self, key: str) -> bool:
         """Return whether the capacity for a key is certain, and not only a preset's default."""
         is_exact = to_node_key(key).kind.is_exclusive or key in COMMON_RESOURCES
         return is_exact or all(key in pool.node.stated_capacity for pool in self.pools.values())
 
-    def restrict(self, shares: Iterable[Share]) -> NodeLoad:
-        """Return the load of other shares on the same pools."""
-        return build_node_load(self.pools.values(), cast("Iterable[NodeShare]", shares))
+    def with_demand(self, demand: Demand) -> NodeLoad:
+        """Return the load of those shares of another demand that need the same pools."""
+        return build_node_load(self.pools.values(), cast("Sequence[NodeShare]", demand.shares))
 
     @cached_property
     def missing_slots(self) -> Slots | None:
@@ -165,7 +175,7 @@ class NodeLoad(Load):
         """Yield each share with the load of the pods that a new pod of it cannot preempt."""
         for peers in group_by(shares, _get_standing).values():
             staying = [item for item in self.shares if not _may_preempt(peers[0].pod, item.pod)]
-            load = self if len(staying) == len(self.shares) else self.restrict(staying)
+            load = self if len(staying) == len(self.shares) else self.with_shares(staying)
             yield from ((share, load) for share in peers)
 
     @cached_property
@@ -279,7 +289,7 @@ class ClusterLoads:
                 continue
             parts = [part for part in found if part < profiles]
             others = (share for share in load.shares if not _is_confined(share, parts))
-            if not parts or load.restrict(others).is_exceeded:
+            if not parts or load.with_shares(others).is_exceeded:
                 found[profiles] = load
         return found
 

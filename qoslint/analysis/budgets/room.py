@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from fractions import Fraction
 from functools import cached_property
 from operator import attrgetter
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 from qoslint.analysis.budgets.amounts import format_limit, format_total
 from qoslint.analysis.budgets.loads import Demand, Load, Need, Share
@@ -77,6 +77,14 @@ class BlockedActivity(NamedTuple):
     key: str
 
 
+class BudgetId(NamedTuple):
+    """What a budget keeps from one revision to the next."""
+
+    name: Hashable
+    owner: Hashable = None
+    """What tells it from its namesakes, such as the chart that defines it."""
+
+
 @dataclass(frozen=True, eq=False)
 class Balance(ABC):
     """A budget in one cluster, as the views show it."""
@@ -87,6 +95,11 @@ class Balance(ABC):
     @abstractmethod
     def label(self) -> str:
         """The display name."""
+
+    @property
+    @abstractmethod
+    def identity(self) -> BudgetId:
+        """What finds it at another revision."""
 
     @property
     @abstractmethod
@@ -110,6 +123,10 @@ class Balance(ABC):
     @abstractmethod
     def has_tried(self, activity: BlockedActivity) -> bool:
         """Return whether `blocked` would have an activity of another revision without room."""
+
+    def assemble_from(self, others: Sequence[Self]) -> Self | None:
+        """Return it at a revision that does not list it, if the `others` there are its parts."""
+        return None
 
     @cached_property
     def known_keys(self) -> Sequence[KeyBalance]:

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from qoslint.analysis.budgets.node_balances import (
-    NodeBalance,
     is_part_of_environments,
     list_node_balances,
 )
-from qoslint.analysis.budgets.nodes import build_node_load
+from qoslint.diff.budget_pairs import pair_budgets
 from qoslint.diff.budgets import BalancePair
 from qoslint.diff.matching import pair_clusters
 from qoslint.gate.comparing.files import ChangedFiles
@@ -30,10 +28,8 @@ def pair_node_balances(
             continue
         if is_part_of_environments(after, head.clusters):
             continue
-        former = _index(list_node_balances(before) if before else [])
-        latter = _index(list_node_balances(after))
-        for profiles in {**latter, **former}:
-            old, new = _find_balance(profiles, former), _find_balance(profiles, latter)
+        former = list_node_balances(before) if before else []
+        for old, new in pair_budgets(former, list_node_balances(after)):
             if all(item.is_idle for item in (old, new) if item):
                 continue
             # What one revision cannot read would look like room that is freed or taken.
@@ -41,20 +37,3 @@ def pair_node_balances(
                 continue
             if new and not any(is_unread_at_base(share.object) for share in new.load.shares):
                 yield old, new
-
-
-def _index(balances: list[NodeBalance]) -> dict[frozenset[str], NodeBalance]:
-    return {balance.load.profiles: balance for balance in balances}
-
-
-def _find_balance(
-    profiles: frozenset[str], balances: dict[frozenset[str], NodeBalance]
-) -> NodeBalance | None:
-    """Return the balance of a set, even if only pods of the other revision use just that set."""
-    if profiles in balances:
-        return balances[profiles]
-    parts = [item for names, item in balances.items() if len(names) == 1 and names <= profiles]
-    if len(parts) < len(profiles):
-        return None
-    pools = (pool for part in parts for pool in part.load.pools.values())
-    return replace(parts[0], load=build_node_load(pools, parts[0].loads.shares))

@@ -15,7 +15,7 @@ from qoslint.analysis.budgets.balances import (
 from qoslint.analysis.budgets.quotas import index_quotas
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.manifests.objects import KubeObject
-from qoslint.core.grouping import group_by
+from qoslint.diff.budget_pairs import pair_budgets
 from qoslint.diff.matching import pair_clusters
 from qoslint.gate.comparing.files import ChangedFiles
 from qoslint.gate.comparing.gaps import build_unread_test
@@ -67,17 +67,7 @@ def _pair_balances(base: ProjectState, head: ProjectState) -> Iterator[_QuotaPai
         # A quota that is invalid or has a placeholder would look removed or new.
         invalid = {i.label for side in pair if side for i in iter_unreadable_quotas(side.cluster)}
         before, after = ([i for i in side if i.label not in invalid] for side in (before, after))
-        # In a collection of charts, several quotas have one name. Those of one chart are paired.
-        former = group_by(before, lambda item: item.label)
-        kept = {(item.label, item.object.target) for item in after}
-        for new in after:
-            namesakes = former.get(new.label, [])
-            same = [item for item in namesakes if item.object.target == new.object.target]
-            moved = [item for item in namesakes if (item.label, item.object.target) not in kept]
-            if old := next(iter(same or moved), None):
-                namesakes.remove(old)
-            yield old, new
-        yield from ((old, None) for namesakes in former.values() for old in namesakes)
+        yield from pair_budgets(before, after)
 
 
 def _iter_selected_namespaces(evaluated: EvaluatedCluster, state: ProjectState) -> Iterator[str]:

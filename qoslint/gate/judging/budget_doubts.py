@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
 from functools import cache
 
 from qoslint.analysis.budgets.growth import keep_base_figures
-from qoslint.analysis.budgets.loads import Demand, Share
+from qoslint.analysis.budgets.loads import Demand, Load
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.results.findings import Severity
 from qoslint.core.results.verdicts import Evidence, Fault, decide
@@ -25,19 +24,18 @@ class BudgetDoubts:
         self.get_evidence = cache(self._collect_for_object)
         self.get_proven = cache(self._count_proven)
 
-    def find_excuse(
-        self, users: Iterable[Share], is_exceeded: Callable[[Iterable[Share]], object]
-    ) -> Evidence | None:
+    def find_excuse(self, load: Load) -> Evidence | None:
         """Return the evidence of an uncertain user, if the budget is not exceeded without those."""
-        certain: dict[Share, None] = {}
-        uncertain = []
-        for share in users:
+        certain, uncertain = [], []
+        for share in filter(load.list_scarce_keys, load.demand.shares):
             evidence = self.get_evidence(share.object)
             if decide(evidence).severity is Severity.ERROR:
-                certain[share] = None
+                certain.append(share)
             else:
                 uncertain.append(evidence)
-        return None if is_exceeded(certain) else uncertain[0]
+        if not uncertain or load.with_shares(certain).is_exceeded:
+            return None
+        return uncertain[0]
 
     def _collect_for_object(self, obj: KubeObject) -> Evidence:
         evidence = self._errors.collect(obj.document, Fault.BUDGET)

@@ -1,33 +1,23 @@
-"""Whether a change leaves the pods, or their updates, without room on the declared nodes.
-
-A full run only warns about that. With two nodes of 8Gi, and `maxCount: 2`:
-
-    base   api  2 x 2Gi     no shortage is found
-    head   api 20 x 2Gi     some pods stay Pending
-
-Nodes that were too small at the base block no change, but the warning is shown if the excess grows.
-This only records evidence, and `core.results.verdicts` decides.
-"""
+"""What is specific to nodes when a change overfills them: overlapping sets, and their doubts."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import replace
-from functools import cached_property
+from functools import cache, cached_property
 
-from qoslint.analysis.budgets.loads import Demand, Omission, Share
-from qoslint.analysis.budgets.node_keys import SLOTS
+from qoslint.analysis.budgets.loads import Demand, Load, Omission, Share
+from qoslint.analysis.budgets.node_balances import NodeBalance, list_node_balances
 from qoslint.analysis.budgets.node_problems import suggest_room
-from qoslint.analysis.budgets.node_shares import has_several_environments
-from qoslint.analysis.budgets.nodes import ClusterLoads, NodeLoad, compute_node_loads
+from qoslint.analysis.budgets.node_shares import NodeShare, has_several_environments
+from qoslint.analysis.budgets.nodes import NodeLoad, compute_node_loads
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.results.doubts import Doubt, DoubtKind
-from qoslint.core.results.findings import FullNodes
 from qoslint.core.results.verdicts import Evidence, Fault
 from qoslint.core.text import join_truncated
-from qoslint.diff.matching import pair_clusters
+from qoslint.diff.budget_pairs import LoadChange, pair_budgets
+from qoslint.diff.matching import ClusterPair
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparing.comparison import ComparedRevisions
 from qoslint.gate.judging.budget_doubts import BudgetDoubts
@@ -39,45 +29,51 @@ from qoslint.source.document import Document
 
 
 class NodeEvidence:
-    """The full nodes of the head, compared with those of the base."""
+    """The nodes of two revisions."""
 
-    def __init__(self, compared: ComparedRevisions) -> None:
+    def __init__(self, compared: ComparedRevisions, doubts: BudgetDoubts) -> None:
         """Store the comparison. Nothing is computed yet."""
-        self._compared = compared
-        self._doubts = BudgetDoubts(compared)
+        self._compared, self._doubts = compared, doubts
+        self._index_pairs = cache(_pair_nodes)
 
-    def complete(self, violation: Violation) -> Violation:
-        """Return the violation with its evidence, if the change is why the replicas do not fit."""
+    def iter_changes(self, violation: Violation, clusters: ClusterPair) -> Iterator[LoadChange]:
+        """Yield the load on the nodes that a violation reports, if the replicas do not fit."""
         nodes = violation.full_nodes
-        if nodes is None or nodes.is_rollout or violation.rule.configured_severity:
-            return violation
-        before, after = self._pairs[violation.affected.cluster]
-        if before is None or not _has_fit(before, after, nodes.profiles):
-            return violation
-        old, load = compute_node_loads(before), compute_node_loads(after).loads[nodes.profiles]
-        proven = load.restrict(self._iter_proven_shares(before, after))
-        if not proven.is_exceeded:
-            return violation
-        blamed = _blame_growth(violation, load, old, after.cluster)
-        excuse = self._doubts.find_excuse(proven.shares, lambda i: proven.restrict(i).is_exceeded)
-        doubts = tuple(self._iter_node_doubts(proven, after))
-        return blamed.with_evidence(excuse or Evidence(Fault.BUDGET, doubts=doubts))
+        if nodes is None or nodes.is_rollout:
+            return
+        old, new = self._index_pairs(clusters)[nodes.profiles]
+        former = _list_former_profiles(clusters, nodes.profiles)
+        excesses = compute_node_loads(clusters.before).excesses if clusters.before else {}
+        overlapping = [load for profiles, load in excesses.items() if profiles & former]
+        yield LoadChange(old.load if old else None, new.load, overlapping)
 
-    def is_worse(self, violation: Violation) -> bool:
-        """Return whether the nodes newly lack the room, or lack more of it than at the base."""
-        assert violation.full_nodes is not None
-        before, after = self._pairs[violation.affected.cluster]
-        if before is None:
-            return True
-        nodes, old = violation.full_nodes, compute_node_loads(before)
-        if nodes.is_rollout:
-            return not _has_blocked_update(old, nodes)
-        former = [load for load in old.excesses.values() if load.profiles & nodes.profiles]
-        missing = _measure_excess(compute_node_loads(after).loads[nodes.profiles])
-        for key, amount in missing.items():
-            if all(amount > _measure_excess(load).get(key, 0) for load in former):
-                return True
-        return False
+    def find_proven_load(self, change: LoadChange, clusters: ClusterPair) -> Load | None:
+        """Return the load with the growth that is certain, if the base has a bound and room."""
+        before, load = clusters.before, change.after
+        assert isinstance(load, NodeLoad)
+        former = _list_former_profiles(clusters, load.profiles)
+        if not (before and former and change.had_room):
+            return None
+        if any(frozenset([name]) not in compute_node_loads(before).loads for name in former):
+            return None
+        return load.with_shares(self._iter_proven_shares(before, clusters.latest))
+
+    def advise(self, violation: Violation, change: LoadChange, clusters: ClusterPair) -> Violation:
+        """Return the violation with advice about the workloads that grew, if any did."""
+        load, grown = change.after, [item.after for item in change.growth]
+        if not grown:
+            return violation
+        assert isinstance(load, NodeLoad)
+        assert isinstance(grown[0], NodeShare)
+        advice = suggest_room(load, grown[0], clusters.latest.cluster)
+        if (labels := [share.label for share in grown]) != [violation.affected.label]:
+            advice = f"The change adds to the need of {join_truncated(labels)}. {advice}"
+        return replace(violation, help=advice)
+
+    def collect(self, load: Load, clusters: ClusterPair) -> Evidence:
+        """Return the doubts about the nodes."""
+        assert isinstance(load, NodeLoad)
+        return Evidence(Fault.BUDGET, doubts=tuple(self._iter_node_doubts(load, clusters.latest)))
 
     def _iter_proven_shares(
         self, before: EvaluatedCluster, after: EvaluatedCluster
@@ -118,7 +114,7 @@ class NodeEvidence:
         assumed = {key for key in load.budget.limits if not load.is_stated(key)}
         confined = [share for share in load.shares if share.assumed_devices]
         certain = (_drop_keys(i, assumed) for i in load.shares if not i.assumed_devices)
-        if not load.restrict(certain).is_exceeded:
+        if not load.with_shares(certain).is_exceeded:
             # `pods` is nearly always assumed, but seldom the reason.
             devices = assumed.union(*(share.assumed_devices for share in confined)) - {PODS}
             field = f"the capacity of {join_truncated(sorted(devices))}" if devices else "maxPods"
@@ -144,63 +140,35 @@ class NodeEvidence:
                 groups[deployment].add(evaluated.cluster.name)
         return groups
 
-    @cached_property
-    def _pairs(self) -> Mapping[str, tuple[EvaluatedCluster | None, EvaluatedCluster]]:
-        pairs = pair_clusters(self._compared.base.all_clusters, self._compared.head.all_clusters)
-        return {after.cluster.name: (before, after) for before, after in pairs if after}
-
 
 def _identify_deployment(document: Document) -> Hashable:
     name, route = name_target(document)
     return name, route.ends, get_resource_id(document.data)[1:]
 
 
-def _has_fit(before: EvaluatedCluster, after: EvaluatedCluster, profiles: frozenset[str]) -> bool:
-    """Return whether the base has a bound and no excess on the nodes of some profiles."""
-    old = compute_node_loads(before)
-    former, latter = ({node.name for node in item.cluster.nodes} for item in (before, after))
+def _pair_nodes(
+    clusters: ClusterPair,
+) -> Mapping[frozenset[str], tuple[NodeBalance | None, NodeBalance]]:
+    pairs = pair_budgets(*(list_node_balances(side) if side else [] for side in clusters))
+    return {new.load.profiles: (old, new) for old, new in pairs if new}
+
+
+def _list_former_profiles(clusters: ClusterPair, profiles: frozenset[str]) -> set[str]:
+    """Return the profiles of the base that some profiles of the head may stand for."""
+    former, latter = ({i.name for i in side.cluster.nodes} if side else set() for side in clusters)
     known = former & profiles
     if not profiles <= former:
         known |= former - latter  # A new profile may be one of these, renamed.
-    has_bound = bool(known) and all(frozenset([name]) in old.loads for name in known)
-    return has_bound and all(map(known.isdisjoint, old.excesses))
+    return known
 
 
-def _has_blocked_update(loads: ClusterLoads, nodes: FullNodes) -> bool:
-    """Where the replicas do not fit, no surge pod does."""
+def has_blocked_update(cluster: EvaluatedCluster, profiles: frozenset[str]) -> bool:
+    """Return whether an update stalls on some nodes, as it does where the replicas do not fit."""
+    loads = compute_node_loads(cluster)
     full = (*loads.excesses, *(load.profiles for load, _ in loads.stalled_updates))
-    return not all(map(nodes.profiles.isdisjoint, full))
-
-
-def _measure_excess(load: NodeLoad) -> dict[str, int]:
-    """Return what is missing of each key, and under SLOTS the number of missing slots."""
-    missing = {item.key: item.excess for item in load.shortfalls}
-    if load.missing_slots:
-        missing[SLOTS] = -load.missing_slots.spare
-    return missing
+    return not all(map(profiles.isdisjoint, full))
 
 
 def _drop_keys(share: Share, keys: Iterable[str]) -> Share:
     kept = share.usage.keys() - keys
     return replace(share, usage=ResourceList((key, share.usage[key]) for key in kept))
-
-
-def _blame_growth(
-    violation: Violation, load: NodeLoad, old: ClusterLoads, cluster: Cluster
-) -> Violation:
-    """Put first the workloads that need more of these nodes than at the base, if any do."""
-    former = {share.identity: share for share in load.restrict(old.demand.shares).shares}
-    grown = []
-    for share in load.shares:
-        before = former.get(share.identity)
-        if not before or any(share.compute_usage(i) > before.compute_usage(i) for i in share.usage):
-            grown.append(share)
-    if not grown:
-        return violation
-    # The search for the causing edit tries only the first contributors.
-    objects = (obj for i in grown for obj in (i.object, *(scaler.object for scaler in i.scalers)))
-    contributors = dict.fromkeys((*(obj.id for obj in objects), *violation.contributors))
-    advice = suggest_room(load, grown[0], cluster)
-    if (labels := [share.label for share in grown]) != [violation.affected.label]:
-        advice = f"The change adds to the need of {join_truncated(labels)}. {advice}"
-    return replace(violation, contributors=tuple(contributors), help=advice)

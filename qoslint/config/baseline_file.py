@@ -50,7 +50,7 @@ def _parse_entries(file: ConfigFile) -> Iterator[tuple[FindingKey, int]]:
                     ("findings", index), "duplicate entry; merge the entries and add their counts"
                 )
             seen.add(key)
-            yield key, entry.get("count", 1)
+            yield key, int(entry.get("count", 1))
 
 
 def format_baseline(baseline: Baseline) -> str:

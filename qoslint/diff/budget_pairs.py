@@ -12,12 +12,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 from typing import NamedTuple, TypeVar
 
 from qoslint.analysis.budgets.loads import Load, Share
 from qoslint.analysis.budgets.room import Balance
 from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import FieldRef
+from qoslint.k8s.api.pod import ResourceList
 
 _Balance = TypeVar("_Balance", bound=Balance)
 
@@ -52,6 +54,16 @@ class Growth(NamedTuple):
     before: Share | None
     after: Share
 
+    def iter_refs(self) -> Iterator[FieldRef]:
+        """Yield the fields that rose: the amounts, the largest first, and the number."""
+        old, new = self.before, self.after
+        former = {ref.path: size for ref, size in old.iter_amounts(self.key)} if old else {}
+        for ref, size in sorted(new.iter_amounts(self.key), key=itemgetter(1), reverse=True):
+            if size > former.get(ref.path, 0):
+                yield ref
+        if new.count_ref and new.count > (old.count if old else 0):
+            yield new.count_ref
+
 
 @dataclass(frozen=True, eq=False)
 class LoadChange:
@@ -74,6 +86,13 @@ class LoadChange:
             if all(amount > load.excess.get(key, 0) for load in self._former_loads):
                 return True
         return False
+
+    @property
+    def has_lower_limit(self) -> bool:
+        """Whether an exceeded key had a higher limit at the base, or none."""
+        former = self.before.budget.limits if self.before else ResourceList()
+        exceeded = self.after.shortfalls
+        return any(i.key not in former or former[i.key].exceeds(i.limit) for i in exceeded)
 
     @cached_property
     def growth(self) -> Sequence[Growth]:

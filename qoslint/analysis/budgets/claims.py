@@ -34,7 +34,7 @@ from qoslint.analysis.declared_claims import DeclaredClaim, iter_template_claims
 from qoslint.cluster.admission.definitions import group_definitions
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.lifecycle import has_lasting_pods, is_stateful
-from qoslint.cluster.admission.pod_counts import count_pods
+from qoslint.cluster.admission.pod_counts import count_pods, locate_minimum
 from qoslint.cluster.assembly.applied import is_applied
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.claim_templates import (
@@ -216,6 +216,8 @@ def _read_template(
         count=_count_created(template, pods.minimum, existing),
         max_count=_count_created(template, pods.maximum, existing),
         surge=compute_surge(workload.controller, pods.minimum),
+        scalers=pods.scalers,
+        count_ref=locate_minimum(workload, pods),
         ref=template.size_ref,
     )
     unsized = () if _get_size(share) else iter_template_claims(evaluated, cluster)

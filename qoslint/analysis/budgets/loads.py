@@ -25,6 +25,7 @@ from qoslint.cluster.manifests.autoscalers import HorizontalAutoscaler
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import FieldRef
+from qoslint.k8s.admission.resource_quotas import index_amounts
 from qoslint.k8s.api.pod import ResourceList
 from qoslint.k8s.api.quantity import ZERO, Quantity
 
@@ -52,11 +53,18 @@ class Share:
     """Their number at an autoscaler's maximum."""
     surge: Surge = Surge()  # noqa: RUF009
     """The further pods that an update of the workload needs."""
+    scalers: tuple[HorizontalAutoscaler, ...] = ()
+    count_ref: FieldRef | None = None
+    """The field that states `count`, if a workload has them."""
 
     @property
     def sources(self) -> tuple[KubeObject, ...]:
         """The objects that state their size and number."""
-        return (self.object,)
+        return (self.object, *(scaler.object for scaler in self.scalers))
+
+    def iter_amounts(self, key: str) -> Iterator[tuple[FieldRef, int]]:
+        """Yield each field that is part of their usage of `key`, with its amount."""
+        raise NotImplementedError
 
     def compute_usage(self, key: str, count: int | None = None) -> int:
         """Return the usage of `key`, by default for the minimum number."""
@@ -68,13 +76,18 @@ class PodShare(Share):
     """The pods of a workload."""
 
     evaluated: EvaluatedWorkload
-    scalers: tuple[HorizontalAutoscaler, ...]
 
     @property
     def sources(self) -> tuple[KubeObject, ...]:
         """The workload, its controller and its autoscalers."""
         scalers = (scaler.object for scaler in self.scalers)
         return (self.object, self.evaluated.workload.controller, *scalers)
+
+    def iter_amounts(self, key: str) -> Iterator[tuple[FieldRef, int]]:
+        """Yield the request or the limit of each container that has the resource of `key`."""
+        assert self.evaluated.effective is not None
+        for path, nanos in index_amounts(self.evaluated.effective.pod, key).items():
+            yield self.evaluated.quantity_ref(path), nanos
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
@@ -83,6 +96,10 @@ class ObjectShare(Share):
 
     ref: FieldRef
     """The field that states the usage."""
+
+    def iter_amounts(self, key: str) -> Iterator[tuple[FieldRef, int]]:
+        """Yield the one field."""
+        yield self.ref, self.compute_usage(key, 1)
 
 
 class Omission(StrEnum):
@@ -258,6 +275,11 @@ class Load:
 
     budget: Budget
     demand: Demand
+
+    @property
+    def sources(self) -> tuple[KubeObject, ...]:
+        """The objects that state the limits. The configuration states those of nodes."""
+        return ()
 
     def with_demand(self, demand: Demand) -> Self:
         """Return the load of another demand on the same budget."""

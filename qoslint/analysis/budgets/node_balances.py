@@ -128,14 +128,16 @@ class NodeBalance(Balance):
     @cached_property
     def today(self) -> NodeLoad:
         """The load on the nodes that exist. A profile without `count` has its maximum."""
-        pools = (Pool(i.kubelet, i.node.count or i.size) for i in self.load.pools.values())
-        return build_node_load(pools, self.load.shares)
+        pools = self.load.pools.values()
+        existing = (i if i.node.count is None else Pool(i.kubelet, i.node.count) for i in pools)
+        return build_node_load(existing, self.load.shares)
 
     @cached_property
     def after_node_loss(self) -> NodeLoad:
         """The load on today's nodes, without one of those with the most memory."""
         pools = self.today.pools.values()
-        largest = max(pools, key=lambda pool: pool.get_allocatable(MEMORY) or 0)
+        existing = (pool for pool in pools if pool.size)
+        largest = max(existing, key=lambda pool: pool.get_allocatable(MEMORY) or 0, default=None)
         remaining = (Pool(i.kubelet, i.size - 1) if i is largest else i for i in pools)
         return build_node_load(remaining, self.load.shares)
 

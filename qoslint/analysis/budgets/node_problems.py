@@ -32,6 +32,7 @@ from qoslint.core.results.findings import (
     RelatedField,
 )
 from qoslint.core.run_cache import cache_for_run
+from qoslint.core.span import get_at_path
 from qoslint.core.text import format_count, join_truncated, join_with_or
 
 _MAX_RELATED = 3
@@ -234,7 +235,8 @@ def _locate_share(share: NodeShare, key: NodeKey, cluster: Cluster) -> FieldRef:
         return share.evaluated.quantity_ref(find_largest_request(share.pod, key))
     for scaler in share.scalers:
         if not scaler.object.is_under(cluster.context_paths):
-            return _locate_field(scaler.object, "minReplicas", "minReplicaCount")
+            is_stated = get_at_path(scaler.object.data, scaler.min_path) is not None
+            return scaler.object.field_ref(scaler.min_path if is_stated else ("metadata", "name"))
     return _locate_field(share.evaluated.workload.controller, "replicas")
 
 

@@ -104,6 +104,11 @@ class NodeLoad(Load):
         return sum(pool.size for pool in self.pools.values())
 
     @property
+    def has_count(self) -> bool:
+        """Whether each profile states how many nodes it has today."""
+        return all(pool.node.count is not None for pool in self.pools.values())
+
+    @property
     def has_maximum(self) -> bool:
         """Whether no pool can grow any further."""
         return all(pool.node.max_count for pool in self.pools.values())

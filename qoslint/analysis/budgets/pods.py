@@ -26,10 +26,11 @@ from qoslint.cluster.admission.lifecycle import (
     has_finishing_pods,
     has_lasting_pods,
     is_active_job,
+    is_custom_run,
     is_recurring,
 )
 from qoslint.cluster.admission.partial_pods import remove_assumed_containers
-from qoslint.cluster.admission.pod_counts import count_cluster_pods
+from qoslint.cluster.admission.pod_counts import PodCount, count_cluster_pods, locate_minimum
 from qoslint.cluster.manifests.autoscalers import HorizontalAutoscaler
 from qoslint.cluster.manifests.kinds import GapExtent
 from qoslint.cluster.manifests.workloads import FINISHED, SUPERSEDED
@@ -84,6 +85,8 @@ def _build_share(
     cluster: EvaluatedCluster,
 ) -> PodShare:
     pods = count_cluster_pods(evaluated, cluster.kubelets)
+    if pods.stated is None and is_custom_run(evaluated):
+        pods = PodCount(None, 1, 1)  # A run has at least one pod of each of its templates.
     return PodShare(
         object=evaluated.workload.object,
         identity=identify_workload(evaluated),
@@ -96,6 +99,7 @@ def _build_share(
         surge=compute_surge(evaluated.workload.controller, pods.minimum),
         evaluated=evaluated,
         scalers=pods.scalers,
+        count_ref=locate_minimum(evaluated.workload, pods),
     )
 
 

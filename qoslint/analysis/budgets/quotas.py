@@ -60,6 +60,11 @@ class QuotaLoad(Load):
     object: KubeObject
     kind: GroupKind
 
+    @property
+    def sources(self) -> tuple[KubeObject, ...]:
+        """The quota."""
+        return (self.object,)
+
 
 def index_quotas(evaluated: EvaluatedCluster) -> dict[str, dict[KubeObject, ResourceQuota]]:
     """Return the quotas of each namespace that has any."""

@@ -301,12 +301,12 @@ def _parse_template_paths(template: Mapping[str, Any]) -> PodTemplatePaths:
 
     # `replicas` is a fixed number, one path, or a list of paths to multiply.
     replicas, default = template.get("replicas", ()), template.get("default")
-    if isinstance(replicas, int):
+    if isinstance(replicas, int | float):  # The schema accepts 3.0 too.
         replicas, default = (), replicas
     elif isinstance(replicas, str):
         replicas = (replicas,)
-    gaps = parse_gaps(template.get("partial"))
-    return PodTemplatePaths(spec, metadata, _parse_patterns(replicas), default, gaps)
+    gaps, count = parse_gaps(template.get("partial")), None if default is None else int(default)
+    return PodTemplatePaths(spec, metadata, _parse_patterns(replicas), count, gaps)
 
 
 def _parse_patterns(texts: Iterable[str]) -> tuple[PathPattern, ...]:

@@ -247,7 +247,7 @@ def parse_node_profile(
     _check_kubelet_fields(data.get("kubelet", {}))
     profile_fields = build_kubelet_fields(ref, data.get("kubelet", {}), "kubelet")
     if MAX_PODS in data:
-        profile_fields |= build_kubelet_fields(ref, {MAX_PODS: data[MAX_PODS]})
+        profile_fields |= build_kubelet_fields(ref, {MAX_PODS: int(data[MAX_PODS])})
     return NodeProfile(
         name=data["name"],
         version=_parse_version(data["version"]) if "version" in data else version,
@@ -263,8 +263,8 @@ def parse_node_profile(
         daemons=daemons,
         pods=tuple(build_pod_selector(entry) for entry in data.get("pods", ())),
         approximate=_parse_approximation(data, capacity) if "approximate" in data else None,
-        count=data.get("count"),
-        max_count=data.get("maxCount"),
+        count=int(data["count"]) if "count" in data else None,  # The schema accepts 3.0 too.
+        max_count=int(data["maxCount"]) if "maxCount" in data else None,
     )
 
 

@@ -21,7 +21,16 @@ kinds:
           priorityClassName: =spec.priorityClassName
           nodeSelector: =spec.affinity.nodeSelector
           tolerations: =spec.affinity.tolerations
-          affinity: {nodeAffinity: =spec.affinity.nodeAffinity}
+          affinity:
+            nodeAffinity: =spec.affinity.nodeAffinity
+            # CreateAffinitySection. A preferred term keeps no pod off a node, so it is left out.
+            podAntiAffinity:
+              requiredDuringSchedulingIgnoredDuringExecution:
+                - $if: =spec.affinity.podAntiAffinityType == 'required' and spec.affinity.enablePodAntiAffinity != False
+                  topologyKey: =spec.affinity.topologyKey or 'kubernetes.io/hostname'
+                  labelSelector:
+                    matchLabels: {cnpg.io/cluster: =metadata.name, cnpg.io/podRole: instance}
+                - =spec.affinity.additionalPodAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution
           initContainers:
             - {name: bootstrap-controller, resources: =spec.resources}
             - $if: =store

@@ -10,6 +10,7 @@ Wider rules block deliberate changes, such as choosing another size or omitting 
 
 from __future__ import annotations
 
+from bisect import bisect
 from collections.abc import Iterator, Sequence
 from functools import cache, cached_property
 
@@ -25,9 +26,11 @@ from qoslint.gate.comparing.written_values import (
     compare_texts,
     is_same_setting,
 )
+from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
 from qoslint.source.files.encoding import find_misencoded_line
 from qoslint.source.locations import locate_refs
+from qoslint.source.syntax.stream import split_documents
 
 
 def is_moved_to_pod(item: ChangedSetting) -> bool:
@@ -74,9 +77,10 @@ class MovedAmounts:
         values = self._read_values(old.file)
         if values is None:
             return None
+        target = name_target(item.after.workload.object.document)
         for value in _list_removed(values, item, old):
             new = _find_moved_copy(values, value)
-            if new is None or self._is_newly_used(new.text):
+            if new is None or self._is_newly_used(file, new, target):
                 continue
             is_new_key = all(other.keys != new.keys for other in values.base)
             if not (is_new_key and self._is_read(file, new, values)):
@@ -96,11 +100,24 @@ class MovedAmounts:
         old_text, new_text = self._base.read_text(old_file), file and self._head.read_text(file)
         return compare_texts(old_text or "", new_text or "")
 
-    def _has_new_user(self, amount: str) -> bool:
-        """Return whether any request or limit has the amount, and did not have it at the base."""
+    def _has_new_user(self, file: str, value: WrittenValue, target: TargetName) -> bool:
+        """Return whether a request or limit newly has an amount, and may have it from the move.
+
+        A workload of another target, or a new one, counts only if it reads the edited document.
+        """
+        refs = []
         for change in self._changes:
-            had = {path for path, _ in _iter_fields_with(amount, change.before)}
-            if any(path not in had for path, _ in _iter_fields_with(amount, change.after)):
+            had = {path for path, _ in _iter_fields_with(value.text, change.before)}
+            for path, ref in _iter_fields_with(value.text, change.after):
+                if path in had:
+                    continue
+                if change.before and name_target(change.subject.workload.object.document) == target:
+                    return True
+                refs.append(ref)
+        starts = [chunk.line for chunk in split_documents(self._head.read_text(file) or "")]
+        for location in locate_refs(refs, self._head.documents).values():
+            is_beside = bisect(starts, location.span.start.line) == bisect(starts, value.line)
+            if not location.exact or (location.file == file and is_beside):
                 return True
         return False
 

@@ -8,6 +8,7 @@ follows the objects that a finding refers to, and knows nothing about rules. The
     3. a similar field of its objects        the replicas that now exceed a quota
     4. the nearest edit to their inputs      a renamed helper; a file taken out of a kustomization
 
+If a quota or some nodes are exceeded, the fields that add to the need come before all of these.
 If the change edits the `resources` block of the location, only the edits in that block count. The
 last step never considers a file that only configures another release or environment.
 
@@ -113,9 +114,9 @@ class EditFinder:
 
         The result is None if the change edits nothing that is known to reach the finding.
         """
-        if edit := self._find_head_edit(location):
-            return edit
         violations = group[:_MAX_VIOLATIONS]
+        if edit := self._find_growth_edit(violations) or self._find_head_edit(location):
+            return edit
         field_edits = filter(None, chain.from_iterable(map(self._iter_field_edits, violations)))
         block_edits = self._list_block_edits(location, violations)
         if block_edits:
@@ -128,6 +129,13 @@ class EditFinder:
         if edit:  # A deleted file has no line, but the line that listed the file may be edited too.
             return self._find_referring_line(edit, clues) or edit
         return self._find_nearest(location, clues, block_edits or self._iter_edits(clues))
+
+    def _find_growth_edit(self, violations: Sequence[Violation]) -> CausingEdit | None:
+        """An edit at the location may free room, unless it is part of a new object."""
+        grown = (i for i in violations if i.growth and not self._is_added(i.ref.object))
+        refs = islice(chain.from_iterable(item.growth for item in grown), _MAX_FIELDS)
+        edits = (self._find_ref_edit(RevisionRef(RevisionSide.HEAD, ref)) for ref in refs)
+        return next(filter(None, edits), None)
 
     def _list_block_edits(
         self, location: Location, violations: Sequence[Violation]

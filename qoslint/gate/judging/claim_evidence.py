@@ -20,7 +20,7 @@ from typing import NamedTuple
 from qoslint.analysis.budgets.namesakes import find_name_pattern
 from qoslint.analysis.declared_claims import DeclaredClaim, ViolatedBound, iter_cluster_claims
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, include_context
-from qoslint.cluster.admission.pod_counts import count_pods
+from qoslint.cluster.admission.pod_counts import count_stated_pods
 from qoslint.cluster.manifests.claim_templates import ANY_ORDINAL
 from qoslint.cluster.manifests.placeholders import has_placeholder
 from qoslint.cluster.nodes.placement import DAEMON_SET
@@ -158,14 +158,15 @@ def _count_certain_pods(claim: DeclaredClaim) -> int:
     evaluated = claim.evaluated
     if evaluated is None or _is_suspended(claim):
         return 0
-    return 1 if claim.object.kind == DAEMON_SET else count_pods(evaluated).minimum
+    return 1 if claim.object.kind == DAEMON_SET else count_stated_pods(evaluated).minimum
 
 
 def _count_possible_pods(claim: DeclaredClaim) -> int:
+    """A claim outlives its pod, so a pause of the autoscaler does not lower this."""
     evaluated = claim.evaluated
     if evaluated is None or _is_suspended(claim):
         return 0
-    pods = count_pods(evaluated)
+    pods = count_stated_pods(evaluated)
     return MAX_INT32 if pods.stated is None else max(pods.stated, pods.maximum)
 
 

@@ -7,6 +7,7 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import cache, cached_property
 
+from qoslint.analysis.budgets.growth import keep_base_figures
 from qoslint.analysis.budgets.loads import Demand, Load, Omission, Share
 from qoslint.analysis.budgets.node_balances import NodeBalance, list_node_balances
 from qoslint.analysis.budgets.node_problems import suggest_room
@@ -20,20 +21,18 @@ from qoslint.diff.budget_pairs import LoadChange, pair_budgets
 from qoslint.diff.matching import ClusterPair
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparing.comparison import ComparedRevisions
-from qoslint.gate.judging.budget_doubts import BudgetDoubts
 from qoslint.k8s.api.pod import ResourceList
 from qoslint.k8s.kubelet.allocatable import PODS
-from qoslint.project.selection.types import name_target
-from qoslint.renderers.parsing import get_resource_id
+from qoslint.project.selection.types import identify_deployment
 from qoslint.source.document import Document
 
 
 class NodeEvidence:
     """The nodes of two revisions."""
 
-    def __init__(self, compared: ComparedRevisions, doubts: BudgetDoubts) -> None:
+    def __init__(self, compared: ComparedRevisions) -> None:
         """Store the comparison. Nothing is computed yet."""
-        self._compared, self._doubts = compared, doubts
+        self._compared = compared
         self._index_pairs = cache(_pair_nodes)
 
     def iter_changes(self, violation: Violation, clusters: ClusterPair) -> Iterator[LoadChange]:
@@ -47,7 +46,9 @@ class NodeEvidence:
         overlapping = [load for profiles, load in excesses.items() if profiles & former]
         yield LoadChange(old.load if old else None, new.load, overlapping)
 
-    def find_proven_load(self, change: LoadChange, clusters: ClusterPair) -> Load | None:
+    def find_proven_load(
+        self, change: LoadChange, clusters: ClusterPair, hidden: frozenset[Hashable]
+    ) -> Load | None:
         """Return the load with the growth that is certain, if the base has a bound and room."""
         before, load = clusters.before, change.after
         assert isinstance(load, NodeLoad)
@@ -56,7 +57,7 @@ class NodeEvidence:
             return None
         if any(frozenset([name]) not in compute_node_loads(before).loads for name in former):
             return None
-        return load.with_shares(self._iter_proven_shares(before, clusters.latest))
+        return load.with_shares(self._iter_proven_shares(before, clusters.latest, hidden))
 
     def advise(self, violation: Violation, change: LoadChange, clusters: ClusterPair) -> Violation:
         """Return the violation with advice about the workloads that grew, if any did."""
@@ -76,13 +77,13 @@ class NodeEvidence:
         return Evidence(Fault.BUDGET, doubts=tuple(self._iter_node_doubts(load, clusters.latest)))
 
     def _iter_proven_shares(
-        self, before: EvaluatedCluster, after: EvaluatedCluster
+        self, before: EvaluatedCluster, after: EvaluatedCluster, hidden: frozenset[Hashable]
     ) -> Iterator[Share]:
         """Yield the shares without what may have been on the nodes already, uncounted."""
         head, base = compute_node_loads(after).demand, compute_node_loads(before).demand
         # What nothing deployed took no room, so deploying it is growth.
         unknown = (item for item in base.uncertainties if item.omission is not Omission.UNDEPLOYED)
-        proven = self._doubts.get_proven(head, Demand(base.shares, frozenset(unknown)))
+        proven = keep_base_figures(head, Demand(base.shares, frozenset(unknown)), hidden)
         counted = {share.identity for share in base.shares}
         for share in proven.shares:
             if share.identity in counted or not self._is_regrouped(share.object.document, before):
@@ -93,7 +94,7 @@ class NodeEvidence:
 
         Only a corrected guess or configuration does that, so its pods may have been here already.
         """
-        former = self._base_groups.get(_identify_deployment(document), set())
+        former = self._base_groups.get(identify_deployment(document), set())
         current = self._compared.head.selector.router.find_names(document.source.route)
         return bool(former - current - {before.cluster.name})
 
@@ -136,14 +137,9 @@ class NodeEvidence:
         groups = defaultdict(set)
         for evaluated in self._compared.base.all_clusters:
             for item in evaluated.workloads:
-                deployment = _identify_deployment(item.workload.object.document)
+                deployment = identify_deployment(item.workload.object.document)
                 groups[deployment].add(evaluated.cluster.name)
         return groups
-
-
-def _identify_deployment(document: Document) -> Hashable:
-    name, route = name_target(document)
-    return name, route.ends, get_resource_id(document.data)[1:]
 
 
 def _pair_nodes(

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TypeAlias
 
+from qoslint.core.fields import get_field
+from qoslint.renderers.parsing import get_resource_id
 from qoslint.renderers.summary import ANY, ANY_LINK
 from qoslint.source.document import AnyDocument, Document, InvalidDocument, Route, SkippedDocument
 
@@ -118,6 +120,17 @@ class Selection:
     """The footprints of the changed context under the paths, which extend the selection."""
     former_targets: frozenset[TargetName] = frozenset()
     """The changed targets that the paths selected at the base. Their failures stay selected."""
+
+
+def identify_deployment(document: Document) -> Hashable:
+    """Return what an object keeps across revisions, as long as it is deployed in the same way."""
+    name, route = name_target(document)
+    return name, route.ends, get_resource_id(document.data)[1:]
+
+
+def is_suspended(deployer: Document) -> bool:
+    """Return whether Flux applies nothing for a Kustomization or a HelmRelease."""
+    return get_field(deployer.data, "spec", "suspend") is True
 
 
 def identify_document(document: Document | SkippedDocument) -> Hashable:

@@ -1,6 +1,7 @@
 """The result of `qoslint explain nodes` (`schemas/room.schema.json`)."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from operator import attrgetter
 from typing import Literal, NamedTuple, TypedDict
 
@@ -16,6 +17,8 @@ from qoslint.analysis.budgets.node_shares import Obstacle, find_obstacle
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.nodes.profile import NodeProfile
+from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import FieldRef, Location
 from qoslint.core.text import format_count
 from qoslint.k8s.api.pod import MEMORY
@@ -32,6 +35,7 @@ from qoslint.reports.common.needs import describe_need
 
 _KIND_NAMES = frozenset({"node", "nodes"})
 _NO_BOUND = "The number of nodes is unknown. To see their room, state `count` or `maxCount`."
+_NO_NODE = "There is no such node today. To see the room that the pool can have, state `maxCount`."
 _OBSTACLES = {
     Obstacle.NO_ENVIRONMENT: "These pods are not added up, because no cluster deploys them.",
     Obstacle.MERGED_ENVIRONMENTS: (
@@ -144,13 +148,19 @@ def match_nodes(
             continue
         nodes = [node for node in evaluated.cluster.nodes if profile in ("", node.name)]
         obstacle = find_obstacle(evaluated)
-        if names := [node.name for node in nodes if obstacle or not node.bound]:
-            reason = _OBSTACLES[obstacle] if obstacle else _NO_BOUND
-            skipped.append(SkippedProfiles(evaluated.cluster, tuple(names), reason))
+        left_out = (node for node in nodes if obstacle or not node.bound)
+        for reason, group in group_by(left_out, partial(_explain_skipping, obstacle)).items():
+            skipped.append(SkippedProfiles(evaluated.cluster, tuple(i.name for i in group), reason))
         for balance in list_node_balances(evaluated):
             if (not profile or profile in balance.load.profiles) and not balance.is_idle:
                 balances.append(balance)
     return sorted(balances, key=attrgetter("is_exceeded"), reverse=True), skipped
+
+
+def _explain_skipping(obstacle: Obstacle | None, node: NodeProfile) -> str:
+    if obstacle:
+        return _OBSTACLES[obstacle]
+    return _NO_BOUND if node.count is None else _NO_NODE
 
 
 def build_room_document(found: FoundNodes) -> RoomDocument:
@@ -164,13 +174,12 @@ def build_room_document(found: FoundNodes) -> RoomDocument:
 
 def _serialize_set(balance: NodeBalance, at: LocationJson) -> NodeSetJson:
     load, limits = balance.load, balance.memory_limits
-    has_count = all(pool.node.count for pool in load.pools.values())
     return {
         "profiles": list(load.pools),
         "cluster": balance.cluster.name,
         "standalone": balance.cluster.variant is not None,
         "at": at,
-        "count": balance.today.size if has_count else None,
+        "count": balance.today.size if load.has_count else None,
         "maxCount": load.size if load.has_maximum else None,
         "notCounted": dict(balance.omissions),
         "shortage": describe_excess(load) if load.is_exceeded else None,
@@ -204,8 +213,9 @@ def _serialize_skipped(skipped: Sequence[SkippedProfiles]) -> Iterator[SkippedPr
 def describe_memory_limits(balance: NodeBalance) -> str:
     """Say whether the pods may use more memory than today's nodes have."""
     total, unlimited, allocatable = limits = balance.memory_limits
-    has_count = all(pool.node.count for pool in balance.load.pools.values())
-    nodes = "today's nodes" if has_count else "the nodes"
+    if not balance.today.size:
+        return "there is no node today."
+    nodes = "today's nodes" if balance.load.has_count else "the nodes"
     if unlimited:
         verb = "has" if unlimited == 1 else "have"
         return f"can exceed {nodes}, because {format_count(unlimited, 'pod')} {verb} no limit."

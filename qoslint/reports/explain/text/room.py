@@ -58,7 +58,7 @@ def _name_clusters(clusters: Sequence[Cluster]) -> str:
 def _describe_nodes(balance: NodeBalance) -> str:
     """Return a phrase such as `2 nodes, at most 6`."""
     load = balance.load
-    if load.has_maximum and all(pool.node.count for pool in load.pools.values()):
+    if load.has_maximum and load.has_count:
         return f"{format_count(balance.today.size, 'node')}, at most {load.size}"
     return describe_size(load)
 

@@ -88,7 +88,7 @@ class RevisionTree(WorkTree):
     def identify(self, path: str) -> str:
         """Return the id of a blob without reading it, if the work tree would give the same."""
         blob = self.blobs.get(path)
-        if blob and blob.has_sha1_id:
+        if blob and blob.has_sha1_id and path not in self._edited:
             return blob.id
         return SkipReason.UNREADABLE.value if self._is_absent(path) else super().identify(path)
 

@@ -64,7 +64,7 @@ class Share:
 
     def iter_amounts(self, key: str) -> Iterator[tuple[FieldRef, int]]:
         """Yield each field that is part of their usage of `key`, with its amount."""
-        raise NotImplementedError
+        yield from ()
 
     def compute_usage(self, key: str, count: int | None = None) -> int:
         """Return the usage of `key`, by default for the minimum number."""

@@ -75,4 +75,4 @@ def _asks_for_no_pod(workload: Workload) -> bool:
 
 def _can_be_scaled_up(workload: Workload, cluster: Cluster) -> bool:
     has_scaler = bool(cluster.find_scalers(workload.controller))
-    return has_scaler or cluster.has_pod_starter(workload.object)
+    return has_scaler or bool(cluster.list_pod_starters(workload.object))

@@ -7,8 +7,9 @@ from functools import cache, cached_property
 
 from qoslint.analysis.budgets.loads import Load, Share
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.cluster.manifests.autoscalers import HTTP_SCALER_KIND
+from qoslint.cluster.manifests.autoscalers import is_http_scaler_of
 from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.core.grouping import group_by
 from qoslint.core.results.doubts import Doubt, DoubtKind
 from qoslint.core.results.findings import Severity
 from qoslint.core.results.verdicts import Evidence, Fault, decide
@@ -33,17 +34,25 @@ class BudgetDoubts:
 
     def find_excuse(self, load: Load, cluster: Cluster) -> Evidence | None:
         """Return the evidence of an uncertain user, if the budget is not exceeded without those."""
-        certain, uncertain = [], []
-        for share in filter(load.list_scarce_keys, load.demand.shares):
-            doubts = self._iter_share_doubts(share, cluster)
-            evidence = self.get_evidence(share.object).add_doubts(*doubts)
-            if decide(evidence).severity is Severity.ERROR:
-                certain.append(share)
-            else:
-                uncertain.append(evidence)
+        users = filter(load.list_scarce_keys, load.demand.shares)
+        groups = group_by(users, lambda share: self.is_uncertain(share, cluster))
+        certain, uncertain = groups.get(False, ()), groups.get(True, ())
         if not uncertain or load.with_shares(certain).is_exceeded:
             return None
-        return uncertain[0]
+        return self._collect_for_share(uncertain[0], cluster)
+
+    def is_uncertain(self, share: Share, cluster: Cluster) -> bool:
+        """Return whether an excess only warns if it depends on a share."""
+        return decide(self._collect_for_share(share, cluster)).severity is not Severity.ERROR
+
+    def _collect_for_share(self, share: Share, cluster: Cluster) -> Evidence:
+        obj, reasons = share.object, []
+        if (obj.group, obj.kind) == _ENVOY_PROXY:
+            reasons.append(f"{share.label} has pods only if a Gateway uses it")
+        if any(is_http_scaler_of(item, obj) for item in cluster.list_pod_starters(obj)):
+            reasons.append(f"an HTTPScaledObject decides how many pods {share.label} has")
+        doubts = (Doubt(DoubtKind.NO_PODS, reason, "") for reason in reasons)
+        return self.get_evidence(obj).add_doubts(*doubts)
 
     def _collect_for_object(self, obj: KubeObject) -> Evidence:
         evidence = self._errors.collect(obj.document, Fault.BUDGET)
@@ -51,14 +60,6 @@ class BudgetDoubts:
         if (None, True) in self._iter_suspensions(obj):
             evidence = evidence.add_doubts(_NEVER_APPLIED)
         return self._errors.drop_printed_placeholders(evidence, obj.document)
-
-    def _iter_share_doubts(self, share: Share, cluster: Cluster) -> Iterator[Doubt]:
-        obj = share.object
-        if (obj.group, obj.kind) == _ENVOY_PROXY:
-            yield Doubt(DoubtKind.NO_PODS, f"{share.label} has pods only if a Gateway uses it", "")
-        if share.count_ref and cluster.has_pod_starter(obj, HTTP_SCALER_KIND):
-            reason = f"an HTTPScaledObject decides how many pods {share.label} has"
-            yield Doubt(DoubtKind.NO_PODS, reason, "")
 
     def is_resumed(self, obj: KubeObject) -> bool:
         """Return whether the change makes Flux apply an object again, or for the first time."""

@@ -7,21 +7,21 @@ but the warning is shown if the excess grows. Nor does a share block that only b
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Sequence
 from dataclasses import replace
-from functools import cache, partial
+from functools import cache, cached_property, partial
 from typing import TypeAlias
 
 from qoslint.analysis.budgets.loads import Load
+from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.results.findings import Severity
-from qoslint.core.results.verdicts import decide
-from qoslint.diff.budget_pairs import LoadChange
+from qoslint.diff.budget_pairs import Growth, LoadChange
 from qoslint.diff.matching import ClusterPair, pair_clusters
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparing.comparison import ComparedRevisions
 from qoslint.gate.judging.budget_doubts import BudgetDoubts
-from qoslint.gate.judging.hidden_input import HiddenInput
-from qoslint.gate.judging.node_evidence import NodeEvidence, has_blocked_update
+from qoslint.gate.judging.hidden_input import HiddenInput, load_restored_base
+from qoslint.gate.judging.node_evidence import NodeEvidence, advise_on_growth, has_blocked_update
 from qoslint.gate.judging.quota_evidence import QuotaEvidence
 
 _Budgets: TypeAlias = NodeEvidence | QuotaEvidence
@@ -37,38 +37,52 @@ class BudgetEvidence:
         self._doubts = BudgetDoubts(compared)
         self._quotas = QuotaEvidence(pairs, self._doubts)
         self._nodes = NodeEvidence(compared)
+        self._compared = compared
         self._get_hidden = cache(partial(HiddenInput, compared))
 
     def complete(self, violation: Violation) -> Violation:
         """Return the violation with its evidence, if the change is what exceeds its budget."""
+        judged = self._compare(violation)
+        if judged.severity is Severity.ERROR or not self._may_hide_growth(violation):
+            return judged
+        restored = self._restored._compare(violation)
+        return restored if restored.severity is Severity.ERROR else judged
+
+    def _compare(self, violation: Violation) -> Violation:
+        """Judge by the input that both revisions show."""
         budgets, clusters = self._choose(violation)
+        hidden, cluster = self._get_hidden(clusters), clusters.latest.cluster
         for change in budgets.iter_changes(violation, clusters):
-            if change.is_worse:
-                violation = _blame_growth(violation, change)
-            if violation.rule.configured_severity or not change.after.is_exceeded:
+            if not change.is_worse:
                 continue
-            weighed = []
-            for load in self._iter_proven_loads(change, budgets, clusters):
-                if load and load.is_exceeded:
-                    excuse = self._doubts.find_excuse(load, clusters.latest.cluster)
-                    weighed.append(excuse or budgets.collect(load, clusters))
-            if weighed:
-                evidence = max(weighed, key=lambda item: decide(item).severity is Severity.ERROR)
-                return budgets.advise(violation, change, clusters).with_evidence(evidence)
+            growth = self._put_certain_first(change.growth, cluster)
+            violation = _blame_growth(violation, growth, change)
+            if violation.rule.configured_severity or hidden.has_budget(change):
+                continue
+            proven = budgets.find_proven_load(change, clusters, hidden.find_shares(change))
+            if proven and proven.is_exceeded:
+                if growth and violation.full_nodes:
+                    violation = advise_on_growth(violation, change.after, growth, cluster)
+                excuse = self._doubts.find_excuse(proven, cluster)
+                return violation.with_evidence(excuse or budgets.collect(proven, clusters))
         return violation
 
-    def _iter_proven_loads(
-        self, change: LoadChange, budgets: _Budgets, clusters: ClusterPair
-    ) -> Iterator[Load | None]:
-        """Compare what both revisions show, and then also what the base hides."""
-        hidden_input, load = self._get_hidden(clusters), change.after
-        hidden = hidden_input.find_shares(change)
-        is_quota_hidden = not change.before and any(map(hidden_input.is_hidden, load.sources))
-        if not is_quota_hidden:
-            yield budgets.find_proven_load(change, clusters, hidden)
-        if hidden or is_quota_hidden:
-            restored = replace(change, before=hidden_input.restore_base(change, hidden))
-            yield budgets.find_proven_load(restored, clusters, frozenset())
+    def _put_certain_first(self, growth: Sequence[Growth], cluster: Cluster) -> list[Growth]:
+        """What may not run is the less likely cause."""
+        return sorted(growth, key=lambda item: self._doubts.is_uncertain(item.after, cluster))
+
+    def _may_hide_growth(self, violation: Violation) -> bool:
+        budgets, clusters = self._choose(violation)
+        hidden = self._get_hidden(clusters)
+        for change in budgets.iter_changes(violation, clusters):
+            may_block = change.after.is_exceeded and change.had_room
+            if may_block and (hidden.has_budget(change) or hidden.find_shares(change)):
+                return not violation.rule.configured_severity
+        return False
+
+    @cached_property
+    def _restored(self) -> BudgetEvidence:
+        return BudgetEvidence(replace(self._compared, base=load_restored_base(self._compared)))
 
     def is_worse(self, violation: Violation) -> bool:
         """Return whether a budget newly lacks the room, or lacks more of it than at the base."""
@@ -87,11 +101,11 @@ class BudgetEvidence:
         return budgets, self._clusters[violation.affected.cluster]
 
 
-def _blame_growth(violation: Violation, change: LoadChange) -> Violation:
+def _blame_growth(violation: Violation, growth: Sequence[Growth], change: LoadChange) -> Violation:
     """Put first what grew, since the search for the causing edit tries only a few contributors."""
-    grown = (obj.id for item in change.growth for obj in item.after.sources)
+    grown = (obj.id for item in growth for obj in item.after.sources)
     contributors = tuple(dict.fromkeys((*grown, *violation.contributors)))
     if change.has_lower_limit:
         return replace(violation, contributors=contributors)
-    refs = tuple(ref for item in change.growth for ref in item.iter_refs())
+    refs = tuple(ref for item in growth for ref in item.iter_refs())
     return replace(violation, contributors=contributors, growth=refs)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Mapping
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, cached_property
 
@@ -14,10 +14,11 @@ from qoslint.analysis.budgets.node_problems import suggest_room
 from qoslint.analysis.budgets.node_shares import NodeShare, has_several_environments
 from qoslint.analysis.budgets.nodes import NodeLoad, compute_node_loads
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.results.doubts import Doubt, DoubtKind
 from qoslint.core.results.verdicts import Evidence, Fault
 from qoslint.core.text import join_truncated
-from qoslint.diff.budget_pairs import LoadChange, pair_budgets
+from qoslint.diff.budget_pairs import Growth, LoadChange, pair_budgets
 from qoslint.diff.matching import ClusterPair
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparing.comparison import ComparedRevisions
@@ -58,18 +59,6 @@ class NodeEvidence:
         if any(frozenset([name]) not in compute_node_loads(before).loads for name in former):
             return None
         return load.with_shares(self._iter_proven_shares(before, clusters.latest, hidden))
-
-    def advise(self, violation: Violation, change: LoadChange, clusters: ClusterPair) -> Violation:
-        """Return the violation with advice about the workloads that grew, if any did."""
-        load, grown = change.after, [item.after for item in change.growth]
-        if not grown:
-            return violation
-        assert isinstance(load, NodeLoad)
-        assert isinstance(grown[0], NodeShare)
-        advice = suggest_room(load, grown[0], clusters.latest.cluster)
-        if (labels := [share.label for share in grown]) != [violation.affected.label]:
-            advice = f"The change adds to the need of {join_truncated(labels)}. {advice}"
-        return replace(violation, help=advice)
 
     def collect(self, load: Load, clusters: ClusterPair) -> Evidence:
         """Return the doubts about the nodes."""
@@ -140,6 +129,18 @@ class NodeEvidence:
                 deployment = identify_deployment(item.workload.object.document)
                 groups[deployment].add(evaluated.cluster.name)
         return groups
+
+
+def advise_on_growth(
+    violation: Violation, load: Load, growth: Sequence[Growth], cluster: Cluster
+) -> Violation:
+    """Return the violation with help that starts with the workloads that grew."""
+    assert isinstance(load, NodeLoad)
+    assert isinstance(growth[0].after, NodeShare)
+    advice = suggest_room(load, growth[0].after, cluster)
+    if (labels := [item.after.label for item in growth]) != [violation.affected.label]:
+        advice = f"The change adds to the need of {join_truncated(labels)}. {advice}"
+    return replace(violation, help=advice)
 
 
 def _pair_nodes(

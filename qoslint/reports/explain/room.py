@@ -229,6 +229,8 @@ def describe_memory_limits(balance: NodeBalance) -> str:
 def describe_node_loss(balance: NodeBalance) -> str:
     """Say whether a shortage can be proved without the largest node."""
     load = balance.after_node_loss
+    if not balance.today.size:
+        return "there is no node today."
     if not any(share.count and not share.is_daemon for share in load.shares):
         return "no shortage found, because no counted pod needs just these nodes."
     if not load.size:

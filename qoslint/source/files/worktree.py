@@ -350,6 +350,12 @@ class WorkTree:
         view._open_mount = cache(open_mount)
         return view
 
+    def with_edits(self, contents: Mapping[str, bytes]) -> WorkTree:
+        """Return a view in which some of its files have other content."""
+        view = copy.copy(self)
+        view._edited = {**self._edited, **contents}
+        return view
+
     def walk(self, paths: Iterable[str]) -> Iterator[ManifestFile | SkippedFile]:
         """Yield each regular file under `paths` once, sorted by path, with `STDIN` first.
 

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from tests.builders import build_container
 from tests.project import builders as flux
 from tests.scenarios.budgets.builders import (
     BLOCKED,
@@ -103,11 +104,47 @@ def test_adding_the_missing_file_is_only_a_repair(history, budget):
 
 
 def test_repair_does_not_excuse_an_added_patch(history, budget):
-    history.commit(limit_memory(budget) | break_web(2))
-    replicas = "replicas:\n- name: web\n  count: 20\n"
-    history.commit({KUSTOMIZATION: REPAIR[KUSTOMIZATION] + replicas})
-    [finding] = find_excesses(history)
+    broken = {KUSTOMIZATION: "resources: [wep.yaml]\nnamespace: shop\n"}
+    history.commit(limit_memory(budget) | break_web(2) | broken)
+    [finding] = find_excesses(history.commit(override_replicas("web.yaml", 20)))
     assert (finding["severity"], read_edit(history, finding)[1]) == ("error", "count: 20")
+
+
+def override_replicas(resource, count=None):
+    replicas = f"replicas:\n- name: web\n  count: {count}\n" if count else ""
+    return {KUSTOMIZATION: f"resources: [{resource}]\nnamespace: shop\n{replicas}"}
+
+
+@pytest.mark.parametrize(("before", "after", "is_blocked"), [(None, 9, False), (2, None, True)])
+def test_repair_is_judged_by_what_an_override_replaces(history, budget, before, after, is_blocked):
+    history.commit(limit_memory(budget) | break_web(20) | override_replicas("wep.yaml", before))
+    assert (judge(history.commit(override_replicas("web.yaml", after))) == BLOCKED) is is_blocked
+
+
+@pytest.mark.parametrize(("before", "is_blocked"), [(2, True), (9, False)])
+def test_renaming_the_file_is_a_repair_too(history, budget, before, is_blocked):
+    history.commit(limit_memory(budget) | break_web(before))
+    history.commit({"apps/web/wep.yaml": format_app("web", 9)}, WEB)
+    assert (judge(history) == BLOCKED) is is_blocked
+
+
+def test_repair_does_not_excuse_a_new_workload(history, budget):
+    history.commit(limit_memory(budget) | break_web(7))
+    files = {KUSTOMIZATION: "resources: [web.yaml, api.yaml]\n"}
+    assert judge(history.commit(files | {"apps/web/api.yaml": format_app("api")})) == BLOCKED
+
+
+def test_amount_that_adds_nothing_to_an_old_excess_blocks_no_repair(history, budget):
+    history.commit(limit_memory(budget) | break_web(9))
+    setup = build_container("setup", {"memory": "512Mi"})
+    history.commit(REPAIR | {WEB: format_app("web", 9, initContainers=[setup])})
+    assert judge(history) != BLOCKED
+
+
+def test_repair_on_the_line_of_a_number_blocks_nothing(history, budget):
+    broken = format_app("web", 9).replace('"replicas": 9', '"replicas" 9')
+    history.commit(limit_memory(budget) | break_web(9) | REPAIR | {WEB: broken})
+    assert judge(history.commit({WEB: format_app("web", 9)})) != BLOCKED
 
 
 @pytest.mark.parametrize(("replicas", "expected"), [(2, BLOCKED), (9, WARNED)])
@@ -204,7 +241,8 @@ def test_adding_and_resuming_a_suspended_build_both_warn(blue):
 
 def test_new_suspended_build_excuses_no_other_growth(blue):
     blue.commit(GREEN | deploy("green", suspend=True) | {"blue/a.yaml": format_app("blue", 9)})
-    assert judge(blue) == BLOCKED
+    [finding] = find_excesses(blue)
+    assert (finding["severity"], finding["edit"]["file"]) == ("error", "blue/a.yaml")
 
 
 def test_build_that_was_suspended_earlier_keeps_its_room(blue):

@@ -108,6 +108,14 @@ def test_pods_that_may_not_run_block_nothing(history, budget, edge, replicas, ex
     assert judge(history) == expected
 
 
+def test_http_scaler_excuses_no_namesake_of_another_kind(history, budget):
+    def write_store(replicas):
+        return {"db.yaml": format_app("edge", replicas, kind="StatefulSet")}
+
+    history.commit(limit_memory(budget) | {"edge.yaml": build_http_app()} | write_store(2))
+    assert judge(history.commit(write_store(9))) == BLOCKED
+
+
 REQUIRED = {"podAntiAffinityType": "required"}
 OWN_PODS = {
     "topologyKey": "kubernetes.io/hostname",

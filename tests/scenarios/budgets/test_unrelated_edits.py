@@ -93,6 +93,12 @@ def test_old_excess_of_a_namesake_excuses_no_new_chart(history):
     assert judge(history) == BLOCKED
 
 
+def test_moved_chart_keeps_its_old_excess_beside_another_that_moves(history):
+    history.commit(write_chart("api") | write_chart("web", replicas=9))
+    history.commit(write_chart("shop", replicas=9), *write_chart("api"), *write_chart("web"))
+    assert judge(history) != BLOCKED
+
+
 def test_further_copy_of_an_exceeded_quota_is_not_new(history):
     def deploy(name, replicas):
         return {

@@ -9,6 +9,8 @@ from qoslint.cli.main import cli
 from qoslint.source.files.urls import abbreviate_url
 from tests.renderers.builders import CANARY, CHART, OVERLAY
 
+pytestmark = pytest.mark.usefixtures("own_renderers")
+
 
 def test_every_command_has_the_option(qoslint):
     for command in cli.list_commands(None):

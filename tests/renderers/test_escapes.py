@@ -171,7 +171,7 @@ KUSTOMIZE_ATTEMPTS = {
 
 @pytest.fixture(scope="module")
 def kustomize():
-    return find_kustomize_renderer("auto", Path("/nowhere"))
+    return find_kustomize_renderer("embedded", Path("/nowhere"))
 
 
 @pytest.fixture(scope="module")

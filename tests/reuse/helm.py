@@ -67,6 +67,6 @@ def _start_server(command):
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.DEVNULL,
-        env={},
+        env=dict.fromkeys(("http_proxy", "https_proxy"), process._DEAD_PROXY),
         encoding="utf-8",
     )

@@ -405,6 +405,7 @@ def test_worker_calls_only_offline_sdk_functions():
     }
 
 
+@pytest.mark.usefixtures("own_renderers")
 def test_rendering_leaves_no_files(checkout, embedded_helm, monkeypatch, tmp_path_factory):
     scratch = tmp_path_factory.mktemp("scratch")
     monkeypatch.setattr(tempfile, "tempdir", str(scratch))

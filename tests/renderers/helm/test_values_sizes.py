@@ -50,7 +50,7 @@ def test_values_of_kustomize_charts_reach_the_templates(helm, tmp_path):
     files = {**CHART, "kustomization.yaml": json.dumps({"helmCharts": entries})}
     root = write_files(tmp_path / "repo", files)
     overlay = Overlay("", helm_command=write_helm_command(tmp_path, helm, "1.36"))
-    built = build_overlay(root, overlay, find_kustomize_renderer("auto", root))
+    built = build_overlay(root, overlay, find_kustomize_renderer("embedded", root))
     assert [line for _, line in values if line not in built.text] == []
 
 

@@ -39,7 +39,7 @@ LIST = """
 
 @pytest.fixture
 def kubectl(tmp_path):
-    return find_kustomize_renderer("auto", tmp_path)
+    return find_kustomize_renderer("embedded", tmp_path)
 
 
 def test_each_object_records_its_source_document(repository, kubectl):

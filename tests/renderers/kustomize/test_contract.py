@@ -70,7 +70,7 @@ def read_kustomizations(root):
 
 @pytest.fixture(scope="module")
 def kubectl():
-    return find_kustomize_renderer("auto", OVERLAYS)
+    return find_kustomize_renderer("embedded", OVERLAYS)
 
 
 @pytest.fixture(scope="module")

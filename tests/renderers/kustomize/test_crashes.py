@@ -42,7 +42,7 @@ def test_old_version_is_blamed_for_its_crash_on_several_deletions(repository):
 def test_crash_of_a_current_version_names_no_cause(repository):
     replacement = "replacements: [{source: {kind: Service}, targets: [null]}]"
     files = {"kustomization.yaml": f"resources: [a.yaml]\n{replacement}", "a.yaml": SERVICES[0]}
-    renderer = find_kustomize_renderer("auto", repository.write(files).root)
+    renderer = find_kustomize_renderer("embedded", repository.write(files).root)
 
     with pytest.raises(RenderError) as caught:
         build_overlay(repository.root, Overlay(""), renderer)

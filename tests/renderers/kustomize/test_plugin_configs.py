@@ -22,7 +22,7 @@ FILES = {
 
 def build(repository, kustomization):
     repository.write({**FILES, "kustomization.yaml": json.dumps(kustomization)})
-    renderer = find_kustomize_renderer("auto", Path("/nowhere"))
+    renderer = find_kustomize_renderer("embedded", Path("/nowhere"))
     return load_yaml(build_overlay(repository.root, Overlay(""), renderer).text)
 
 

@@ -39,7 +39,7 @@ IDENTITY_PATHS = (("kind",), ("apiVersion",), ("metadata", "name"))
 
 @pytest.fixture(scope="module")
 def kubectl():
-    return find_kustomize_renderer("auto", ROOT)
+    return find_kustomize_renderer("embedded", ROOT)
 
 
 @pytest.fixture(scope="module")

@@ -128,7 +128,7 @@ def test_missing_key_is_reported_once():
         ({"clusters": {}}, "clusters must be a list, not a mapping"),
         ({"nodes": [True]}, "nodes[0] must be a string or a mapping, not true"),
         ({"nodes": [""]}, "nodes[0] must not be empty"),
-        ({"nodes": [make_profile(count=0)]}, "nodes[0].count must be at least 1, not 0"),
+        ({"nodes": [make_profile(count=-1)]}, "nodes[0].count must be at least 0, not -1"),
         (
             {"nodes": [make_profile(count=10**9)]},
             "nodes[0].count must be at most 1000000, not 1000000000",

@@ -9,6 +9,7 @@ cached:
 
     JAVA_OPTS: -Xms1g -Xmx3g -Ddb.password=s3cret    ->    JAVA_OPTS: -Xmx3g
     redis.conf: (a whole file)                       ->    redis.conf: maxmemory 1gb
+    start.sh: (a script that starts Redis)           ->    start.sh: (its sizes and paths)
 """
 
 from __future__ import annotations
@@ -18,15 +19,13 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from qoslint.core.fields import Fields, as_string_map
+from qoslint.core.start_scripts import MAX_TEXT_LENGTH, list_clues
 
 HEAP_SETTINGS_FIELD = "qoslint.dev/heap-settings"
 """The field that replaces the `data` of a ConfigMap in the render cache."""
 
 JVM_HINT = re.compile(r"(?<![a-z])(?:java|jvm|jdk|jre|openjdk)(?![a-z])|-Xm[sx]", re.IGNORECASE)
 """Matches text which suggests that a container runs a JVM."""
-
-MAX_TEXT_LENGTH = 20_000
-"""Longer arguments and variables are scripts with embedded data, and are skipped."""
 
 _XMX = re.compile(r"(?<![\w-])-(?:Xmx|XX:MaxHeapSize=)(\d{1,18})([kKmMgGtT]?)(?![\w.])")
 _VARIABLE_SIZE = re.compile(r"-Xmx\d{0,18}[${<%@]")
@@ -39,6 +38,8 @@ _DECIDING_LINE = re.compile(
 )
 """A line that sets `maxmemory`, or that may do so through another file or a placeholder."""
 _MAX_MEMORY = re.compile(r"""\s*+maxmemory\s++(["']?)([0-9]{1,18})([kmg]?)(b?)\1\s*+""")
+_MAX_MEMORY_LINE = re.compile(r"^[ \t]*+maxmemory[ \t]", re.IGNORECASE | re.MULTILINE)
+_UNKNOWN_MAX_MEMORY = "maxmemory unknown"
 
 _POWERS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
 MILLION = 1_000_000
@@ -56,6 +57,11 @@ class HeapLimit(NamedTuple):
     def is_jvm(self) -> bool:
         """Whether the setting is a flag of the JVM."""
         return self.setting.startswith("-X")
+
+    @property
+    def is_cache(self) -> bool:
+        """Whether the setting is that of Redis or Valkey."""
+        return self.setting.startswith("maxmemory")
 
     def resolve_bytes(self, limit: int) -> int:
         """Return the heap size in bytes under a container memory limit of `limit` bytes."""
@@ -105,6 +111,11 @@ def parse_max_memory(config: str) -> HeapLimit | None:
     return HeapLimit(f"maxmemory {number}{prefix}{suffix}", size) if size else None
 
 
+def has_max_memory(config: str) -> bool:
+    """Return whether a configuration has a line for `maxmemory`, with whichever value."""
+    return "maxmemory" in config.lower() and bool(_MAX_MEMORY_LINE.search(config))
+
+
 def read_heap_settings(config_map: Fields) -> dict[str, str]:
     """Return the heap settings in each entry of a ConfigMap, or "" for an entry without any.
 
@@ -117,10 +128,13 @@ def read_heap_settings(config_map: Fields) -> dict[str, str]:
 
 
 def _reduce_entry(key: str, value: str) -> str:
-    heap = _reduce_to_heap(key, value)
+    lines = [_reduce_to_heap(key, value), *(clue.format() for clue in list_clues(value))]
     # The default redis.conf has 100 kB of comments, so the length of such a file is not limited.
-    cache = parse_max_memory(value)
-    return f"{heap}\n{cache.setting}".lstrip() if cache else heap
+    if cache := parse_max_memory(value):
+        lines.append(cache.setting)
+    elif has_max_memory(value):
+        lines.append(_UNKNOWN_MAX_MEMORY)
+    return "\n".join(filter(None, lines))
 
 
 def _reduce_to_heap(key: str, value: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -332,18 +333,22 @@ def narrow_to_line(
 ) -> Location:
     """Return the last line with `line_text` in a field that holds a file, or else the field.
 
-    Lines are compared in lower case, without quotes and extra spaces. If the location is not exact,
-    as for a file that a generator copies, the line can be in the only one of `inputs` that has it.
+    Lines are compared in lower case, without quotes and extra spaces. If the field lacks the text,
+    as when a generator or a template fills it, the line can be in the only one of `inputs` with it.
+    A line also matches if it has the text as an option, as in a script or a list of flags.
     """
+    pattern = re.compile(rf"{re.escape(line_text)}$|[^#]*--{re.escape(line_text)}\b")
+
+    def list_lines(file: str) -> list[str]:
+        text = (read_text(file) or "").lower().replace('"', "").replace("'", "")
+        return [" ".join(line.split()) for line in split_lines(text)]
 
     def list_numbers(file: str) -> list[int]:
-        text = (read_text(file) or "").lower().replace('"', "").replace("'", "")
-        lines = enumerate(split_lines(text), 1)
-        return [number for number, line in lines if " ".join(line.split()) == line_text]
+        return [number for number, line in enumerate(list_lines(file), 1) if pattern.match(line)]
 
     file, (start, end) = location.file, location.span
     numbers = [number for number in list_numbers(file) if start.line <= number <= end.line]
-    if not (numbers or location.exact):
+    if line_text not in " ".join(list_lines(file)[start.line - 1 : end.line]):
         others = [other for other in inputs if list_numbers(other)]
         if len(others) == 1:
             file, numbers = others[0], list_numbers(others[0])

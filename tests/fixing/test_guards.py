@@ -13,6 +13,7 @@ from tests.usage.snapshot.builders import HISTORY, KILL, PEAK, days_ago, memory
 
 CPU = {"cpu": "100m", **HISTORY}
 CACHE = {"memory": "980Mi", "resident": "300Mi", **HISTORY}
+REDIS = "          command: [sh, -c, redis-server --maxmemory %s]\n"
 TMPFS = (
     "          volumeMounts: [{name: tmp, mountPath: /tmp}]\n"
     "      volumes: [{name: tmp, emptyDir: {medium: Memory, sizeLimit: %s}}]\n"
@@ -61,6 +62,8 @@ LIVE_MEMORY = {"autoscalers": {"shop/Deployment/web": ["memory"]}}
         (LARGE, {"usage": {**PEAK, **KILL}}, "it was OOM-killed"),
         (LARGE, {"usage": {**PEAK, "oomKills": 2}}, "it was OOM-killed"),
         (LARGE, {"suffix": env("-Xmx1500m")}, "heap must fit (-Xmx1500m)"),
+        (LARGE, {"suffix": REDIS % "2gb"}, "cache must fit (maxmemory 2gb)"),
+        (LARGE, {"suffix": REDIS % "2gb $MORE"}, "cache must fit (maxmemory 2gb)"),
         (LARGE, {"suffix": env("-XX:MaxRAMPercentage=80")}, "heap must fit"),
         (LARGE, {"suffix": env("-Xmx$(HEAP)", "HEAP_OPTS")}, "may run a JVM"),
         (LARGE, {"suffix": "          command: [java, -jar, app.jar]\n"}, "may run a JVM"),
@@ -124,6 +127,7 @@ def test_unnamed_snapshot_may_be_of_an_environment_that_fails(resize, sections, 
         ),
         (Case("{requests: {cpu: 2}}", {"cpu": "100m", "days": 7}), "{requests: {cpu: 120m}}"),
         (LARGE._replace(suffix=env("-Xmx512m")), memory(912, 2500)),
+        (LARGE._replace(suffix=REDIS % "512mb"), memory(912, 2500)),
         (LARGE._replace(suffix=env("-XX:MaxRAMPercentage=20")), memory(912, 2500)),
         # Old usage still shows a need, and so does usage without a list of autoscalers.
         (BUSY._replace(sections={"date": days_ago(400)}), "{requests: {cpu: 120m}}"),

@@ -402,6 +402,7 @@ def test_explain_names_the_excess_and_its_cause(qoslint, repository):
         ({**PEAK, "days": 2}, "", None),
         ({"memory": "400Mi"}, "", None),
         (PEAK, "          env: [{name: JAVA_TOOL_OPTIONS, value: -Xmx2g}]\n", None),
+        (PEAK, "          command: [redis-server, --maxmemory, 1gb]\n", None),
     ],
 )
 def test_only_history_gives_a_new_limit(qoslint, repository, usage, environment, amount):

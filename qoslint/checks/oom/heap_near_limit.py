@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from qoslint.cluster.manifests.caches import find_cache_limit
+from qoslint.cluster.manifests.caches import list_cache_sizes
 from qoslint.cluster.manifests.heaps import (
     ProgramInput,
     find_heap_limit,
@@ -86,10 +86,12 @@ def _check_cache(
     workload: AdmittedWorkload, container: ContainerView, options: RuleOptions
 ) -> Iterator[Problem]:
     evaluated, fields = workload.evaluated, workload.get_container_fields(container)
-    found = find_cache_limit(fields, evaluated.workload.pod_spec, evaluated.find_config_maps)
-    if found is None:
+    sizes = list_cache_sizes(fields, evaluated.workload.pod_spec, evaluated.find_config_maps)
+    # It is unknown which of several sizes the server gets, so even the smallest must be too large.
+    smallest = min(sizes, key=lambda size: size.limit.bytes if size.limit else 0, default=None)
+    if smallest is None or smallest.limit is None:
         return
-    cache, source = found
+    cache, source = smallest.limit, smallest.source
     limit = container.limit(MEMORY)
     percent = cache.bytes * 100 // limit.value()
     is_near = options["percent"] is not None and percent >= options["percent"]
@@ -105,6 +107,7 @@ def _check_cache(
         ref = replace(source.config_map.field_ref(source.path), line_text=cache.setting)
         limit_ref = container.ref("resources", "limits", MEMORY)
         related = related or (RelatedField(limit_ref, "memory limit"),)
+    if smallest.is_in_file:
         advice += " If other containers use the file, pass --maxmemory after its name instead."
     yield BuiltinProblem(
         ref,

@@ -248,3 +248,123 @@ def test_cache_keeps_only_the_size(repository, tmp_path_factory, files, file, li
     cached = b"".join(file.read_bytes() for file in run.directory.iterdir())
     assert BIG.encode() in cached
     assert CANARY.encode() not in cached
+
+
+def start_script(*lines):
+    """Return the ConfigMap `conf` with a script, a large size, a small one, and none."""
+    script = "\n".join(("#!/bin/bash", f"PASSWORD={CANARY}", *lines))
+    data = {
+        "run.sh": script,
+        "redis.conf": redis_conf(BIG),
+        "small.conf": SMALL,
+        "unlimited.conf": "maxmemory 0",
+        "other.conf": "appendonly yes",
+    }
+    head = {"apiVersion": "v1", "kind": "ConfigMap"}
+    return json.dumps(head | {"metadata": {"name": "conf", "namespace": "shop"}, "data": data})
+
+
+def find_in_script(repository, command, *lines, image="redis:8"):
+    files = {"app.yaml": server(command, image=image), "conf.yaml": start_script(*lines)}
+    report = repository.write(files).check()
+    assert not report.failed_checks
+    return [item for item in report.findings if item.rule == "QOS504"]
+
+
+START = 'exec redis-server "${ARGS[@]}"'
+COPY = f"cp {FILE} /etc/redis.conf"
+INCLUDE = 'ARGS+=("--include" "/etc/redis.conf")'
+
+
+@pytest.mark.parametrize("is_mounted", [True, False], ids=["mounted", "inline"])
+@pytest.mark.parametrize(
+    ("lines", "is_reported"),
+    [
+        (['ARGS=("--maxmemory 2gb")', START], True),
+        (['ARGS=("--maxmemory" "2gb" "--maxmemory-policy" "noeviction")', START], True),
+        (["ARGS=(", "  --maxmemory", "  2gb", ")", START], True),
+        (['OPTIONS="--port 1 --maxmemory 2gb"', "redis-server $OPTIONS"], True),
+        (["SIZE=2gb", "redis-server --maxmemory ${SIZE}"], True),
+        ([COPY, INCLUDE, START], True),
+        ([COPY, INCLUDE, "ARGS+=(--include /conf/other.conf)", START], True),
+        ([f"cp {FILE} /data/", "redis-server /data/redis.conf"], True),
+        ([f'CONF="{FILE}"', 'redis-server "$CONF" --requirepass "$PASSWORD"'], True),
+        (["DIR=/conf", "CONF=$DIR/redis.conf", 'redis-server "$CONF"'], True),
+        (["cat > /r.conf <<EOF", BIG, "EOF", "redis-server /r.conf"], True),
+        ([COPY, INCLUDE, '# ARGS+=("--maxmemory 1mb")', START], True),
+        (['ARGS=("--maxmemory 2gb")', 'ARGS+=("--maxmemory 1mb")', START], False),
+        (['ARGS=("--maxmemory 1mb")', 'ARGS+=("--maxmemory 2gb")', START], False),
+        (['ARGS=("--port" "1")', '# ARGS+=("--maxmemory 2gb")', START], False),
+        ([COPY, INCLUDE, "ARGS+=(--include /conf/small.conf)", START], False),
+        ([COPY, INCLUDE, "ARGS+=(--include /conf/unlimited.conf)", START], False),
+        ([COPY, INCLUDE, "ARGS+=(--include /secret/more.conf)", START], False),
+        ([COPY, INCLUDE, "ARGS+=(--maxmemory $SIZE)", START], False),
+        ([COPY, INCLUDE, f"{START} $MORE"], False),
+        ([COPY, INCLUDE, f"{START} --sentinel"], False),
+        ([COPY, INCLUDE, "cat >> /etc/redis.conf <<EOF", SMALL, "EOF", START], False),
+        ([COPY, INCLUDE, "sed -i 's/^maxmemory .*//' /etc/redis.conf", START], False),
+        (["SIZE=1mb", "[ $A ] && SIZE=2gb", "redis-server --maxmemory $SIZE"], False),
+        ([f"cat {FILE}", "redis-server --port 1"], False),
+        ([COPY, "pgrep redis-server"], False),
+    ],
+)
+def test_start_script_counts_if_all_its_sizes_are_too_large(
+    repository, is_mounted, lines, is_reported
+):
+    command = ["bash", "-ec", "/conf/run.sh" if is_mounted else "\n".join(lines)]
+    assert bool(find_in_script(repository, command, *lines)) == is_reported
+
+
+@pytest.mark.parametrize(
+    ("command", "is_reported"),
+    [
+        (["/conf/run.sh"], True),
+        (["tini", "--", "/bin/sh", "/conf/run.sh"], True),
+        (["sh", "-c", "ulimit -n 9\nexec /conf/run.sh --port 1"], True),
+        (["/conf/run.sh", "--maxmemory", "1mb"], False),
+        (["/conf/run.sh", "$(MORE)"], False),
+        (["cp", "/conf/run.sh", "/data"], False),
+        (["sleep", "1"], False),
+    ],
+)
+def test_mounted_script_counts_only_if_it_runs(repository, command, is_reported):
+    found = find_in_script(repository, command, f'exec redis-server {FILE} "$@"')
+    assert bool(found) == is_reported
+
+
+def test_advice_for_a_script_removes_the_finding(repository):
+    (finding,) = find_in_script(repository, ["/conf/run.sh"], "ARGS=(--maxmemory 2gb)", START)
+    size = re.search(r"\((\w+)\)", finding.help)[1]
+    assert "after its name" not in finding.help
+    assert not find_in_script(repository, ["/conf/run.sh"], f"ARGS=(--maxmemory {size})", START)
+
+
+SCRIPTED = {
+    "web/Chart.yaml": CHART["web/Chart.yaml"],
+    "web/values.yaml": f"flags:\n  - --requirepass {CANARY} --{SMALL}\n",
+    "web/templates/app.yaml": server(["/conf/run.sh"], image="redis:8"),
+    "web/templates/conf.yaml": config_map().partition("  redis")[0]
+    + f"""\
+  other.conf: appendonly yes
+  run.sh: |
+    ARGS=({{{{ index .Values.flags 0 }}}} --include /conf/other.conf)
+    {START}
+""",
+}
+
+
+@pytest.mark.slow
+def test_hook_reports_a_flag_of_a_script_and_keeps_only_its_size(history, tmp_path_factory):
+    cache = tmp_path_factory.mktemp("cache")
+    history.commit(SCRIPTED)
+    history.repository.write({"web/values.yaml": SCRIPTED["web/values.yaml"].replace(SMALL, BIG)})
+    history.git("add", "-A")
+    arguments = ("check", "--staged", f"--cache-dir={cache}")
+    cold, warm = (history.run(*arguments, "-o", "json").stdout for _ in range(2))
+    assert cold == warm
+    (finding,) = json.loads(warm)["findings"]
+    assert (finding["at"]["file"], finding["at"]["line"]) == ("web/values.yaml", 2)
+    assert CANARY not in warm + history.run(*arguments, "-v").stdout
+    cached = b"".join(file.read_bytes() for file in cache.rglob("*") if file.is_file())
+    assert b"script size 2gb" in cached
+    assert CANARY.encode() not in cached

@@ -45,6 +45,8 @@ class BudgetEvidence:
         judged = self._compare(violation)
         if judged.severity is Severity.ERROR or not self._may_hide_growth(violation):
             return judged
+        if violation.full_nodes and not self._restored._has_growth(violation):
+            return judged  # Smaller or fewer nodes only warn beside a repair, unlike a lower quota.
         restored = self._restored._compare(violation)
         return restored if restored.severity is Severity.ERROR else judged
 
@@ -79,6 +81,10 @@ class BudgetEvidence:
             if may_block and (hidden.has_budget(change) or hidden.find_shares(change)):
                 return not violation.rule.configured_severity
         return False
+
+    def _has_growth(self, violation: Violation) -> bool:
+        budgets, clusters = self._choose(violation)
+        return any(change.growth for change in budgets.iter_changes(violation, clusters))
 
     @cached_property
     def _restored(self) -> BudgetEvidence:

@@ -68,9 +68,14 @@ def test_repair_is_judged_by_the_other_edits(history, budget, replicas, edit, is
 
 
 @pytest.mark.parametrize(("memory", "is_blocked"), [("16Gi", True), ("9Gi", False)])
-def test_repair_does_not_excuse_a_lower_limit(history, budget, memory, is_blocked):
-    history.commit(limit_memory(budget, memory) | break_web(9))
-    assert (judge(history.commit(limit_memory(budget) | REPAIR)) == BLOCKED) is is_blocked
+def test_repair_does_not_excuse_a_lower_quota(history, memory, is_blocked):
+    history.commit(limit_memory("quota", memory) | break_web(9))
+    assert (judge(history.commit(limit_memory("quota") | REPAIR)) == BLOCKED) is is_blocked
+
+
+def test_repair_beside_smaller_nodes_blocks_nothing(history):
+    history.commit(limit_memory("nodes", "16Gi") | break_web(9))
+    assert judge(history.commit(limit_memory("nodes") | REPAIR)) != BLOCKED
 
 
 def test_repair_does_not_excuse_a_new_quota(history):

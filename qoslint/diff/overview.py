@@ -59,7 +59,8 @@ def list_pod_changes(changes: Sequence[WorkloadChange]) -> tuple[PodChange, ...]
 def sum_by_cluster(changes: Sequence[WorkloadChange]) -> dict[str, str]:
     """Describe the change in total requests for each cluster in which they change."""
     totals = {}
-    for cluster, own in sorted(group_by(changes, lambda change: change.subject.cluster).items()):
+    counted = [item for item in changes if not (item.after and item.undeployed_reason)]
+    for cluster, own in sorted(group_by(counted, lambda change: change.subject.cluster).items()):
         if total := describe_total(own):
             totals[cluster] = total
     return totals
@@ -104,6 +105,10 @@ def _describe_change(change: WorkloadChange) -> PodChange:
         sides.append(lines)
     if change.exposure:
         sides[1].append(_EXPOSURE_PHRASES[change.exposure])
+    if reason := change.undeployed_reason:
+        if change.after:  # A script may still apply it.
+            sides[1][0] = f"if it is deployed: {sides[1][0]}"
+        sides[1][:0] = "not deployed", reason
     return PodChange(
         label=change.subject.label,
         clusters=(),

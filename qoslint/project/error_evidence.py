@@ -18,6 +18,7 @@ from qoslint.core.span import LineIndex, get_at_path
 from qoslint.discovery.inference.deployment_status import DeploymentStatuses
 from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
+from qoslint.project.guessed_layers import GuessedLayers
 from qoslint.project.selection.footprint import collect_context_paths
 from qoslint.project.selection.types import TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
@@ -45,6 +46,7 @@ class ErrorEvidence:
         self._deployment_statuses = DeploymentStatuses(
             state.discovery.plan.graph, frozenset(state.selection.paths)
         )
+        self._layers = GuessedLayers(state)
         self._list_printed = cache(self._find_printed_placeholders)
 
     def apply(self, violation: Violation) -> Violation:
@@ -57,6 +59,7 @@ class ErrorEvidence:
         document = find_subject_document(violation, self._state)
         if isinstance(document, InvalidDocument):
             guesses = self._find_guesses(get_route(document)) if document.depends_on_values else ()
+            guesses += self._layers.find_doubts(document)
             evidence = self._drop_stated_version(document.evidence, get_route(document))
             return violation.with_evidence(evidence.add_doubts(*guesses))
         fault = Fault.INVALID_OBJECT if rule.page.code in _INVALID_OBJECT_RULES else Fault.RESOURCES

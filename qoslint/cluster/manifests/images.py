@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+IMAGE_KEY = r"\w*(?:[iI]mage|Tag|_tag)|tag|digest|newName|appVersion"
+"""A pattern for the keys that hold an image or its tag, in manifests and in values."""
 _PAUSE_IMAGE = re.compile(r"(.*/)?pause(-[a-z0-9]+)?(:[^/@]*)?(@.*)?")
 """`registry.k8s.io/pause:3.10`, from any registry, also with a suffix such as `-amd64`."""
 

@@ -15,6 +15,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple, TypeAlias
 
+from qoslint.discovery.inference.values_names import SITE_NAMES
 from qoslint.discovery.inference.variants import SHARED_NAMES, VariantIndex
 from qoslint.renderers.records import ChartSpec
 from qoslint.renderers.target import RenderTarget, UnresolvedTarget
@@ -63,6 +64,8 @@ def name_separate_roots(entries: Entries) -> dict[Route, str]:
         own_paths = (posixpath.splitext(entry.file)[0], *iter_parents(entry.file))
         parts = [posixpath.basename(path) for path in reversed(own_paths) if path in paths]
         parts = [part for part in (*parts, entry.variant) if part and part not in SHARED_NAMES]
+        if entry.variant in SITE_NAMES:
+            parts.append(entry.variant)
         if parts:
             names[entry] = "/".join(parts)
     return names

@@ -19,6 +19,8 @@ VALUES_WORD = re.compile(r"(?<![^._-])(?:values|overrides?)(?![^._-])")
 YAML_SUFFIX = re.compile(r"(?:\.(?:template|tmpl|tpl))?\.ya?ml$")
 _SEPARATORS = re.compile(r"([._-])[._-]+")
 BASE_NAMES = SHARED_NAMES | {"default", "defaults", "global"}
+SITE_NAMES = frozenset({"base", "shared"})
+"""The names of shared values that are also given to environments; see `site_files`."""
 
 
 @dataclass(frozen=True)
@@ -44,8 +46,13 @@ register_types(ValuesFile)
 
 def name_variant(name: str) -> str:
     """Return the variant in a file name such as `values-prod.yaml`; "" for shared values."""
-    variant = _SEPARATORS.sub(r"\1", VALUES_WORD.sub("", YAML_SUFFIX.sub("", name))).strip("._-")
+    variant = read_stem(name)
     return "" if variant in BASE_NAMES else variant
+
+
+def read_stem(name: str) -> str:
+    """Return what a file name says besides `values` and its extension."""
+    return _SEPARATORS.sub(r"\1", VALUES_WORD.sub("", YAML_SUFFIX.sub("", name))).strip("._-")
 
 
 def is_partial_name(variant: str, chart: str) -> bool:

@@ -14,7 +14,6 @@ from qoslint.core.results.doubts import Doubt, DoubtKind
 from qoslint.core.results.findings import Severity
 from qoslint.core.results.verdicts import Evidence, Fault, decide
 from qoslint.gate.comparing.comparison import ComparedRevisions
-from qoslint.gate.comparing.gaps import iter_deployers
 from qoslint.project.error_evidence import ErrorEvidence
 from qoslint.project.selection.types import identify_deployment, is_suspended
 from qoslint.source.document import Document
@@ -67,7 +66,7 @@ class BudgetDoubts:
 
     def _iter_suspensions(self, obj: KubeObject) -> Iterator[tuple[bool | None, bool]]:
         """Yield whether each deployer was and is suspended. One that is new has None."""
-        for deployer in iter_deployers(obj.document, self._compared.head):
+        for deployer in self._compared.head.iter_deployers(obj.document):
             if isinstance(deployer, Document):
                 former = self._base_documents.get(identify_deployment(deployer))
                 yield is_suspended(former) if former else None, is_suspended(deployer)

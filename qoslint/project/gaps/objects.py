@@ -23,7 +23,7 @@ from qoslint.core.serialization import compute_digest
 from qoslint.core.span import FieldPath, format_field_path, get_at_path
 from qoslint.discovery.result import Discovery
 from qoslint.gitops.objects import DataReference, list_data_objects
-from qoslint.renderers.parsing import find_data_settings
+from qoslint.renderers.parsing import digest_data_settings, find_data_settings
 from qoslint.source.files.remote import is_mounted
 from qoslint.source.files.worktree import KUSTOMIZATION_FILE_NAMES
 
@@ -132,9 +132,17 @@ def iter_data_setting_gaps(
         read_by_injectors.update(*evaluated.cluster.webhooks.size_objects.values())
         injectors.update(evaluated.cluster.webhooks.injectors)
     documents = frozenset(selected.documents)
+    rendered: list[Gap] = []
     for obj in inventory.iter_opaque_config_maps():
         if obj.document in documents and obj not in read_by_injectors:
-            yield from _iter_config_map_gaps(obj, selected.plan.data_references, injectors)
+            gaps = _iter_config_map_gaps(obj, selected.plan.data_references, injectors)
+            if obj.is_rendered:
+                rendered += gaps
+            else:
+                yield from gaps
+    # The builds of one ConfigMap count once, but an edit to any of them must show.
+    for builds in group_by(rendered, lambda gap: (gap.cause, gap.subject)).values():
+        yield replace(builds[-1], digest=compute_digest(sorted({gap.digest for gap in builds})))
 
 
 def _iter_config_map_gaps(
@@ -144,6 +152,7 @@ def _iter_config_map_gaps(
     # With the hash, any edit to the ConfigMap would look like a new gap.
     stem = _HASH_SUFFIX.sub("", obj.name) if is_generated else obj.name
     name = f"{obj.namespace}/{stem}" if obj.namespace else stem
+    digests = digest_data_settings(obj.data)
     for key, is_workload in find_data_settings(obj.data).items():
         readers = DataReference(obj.kind, obj.name, key), DataReference(obj.kind, obj.name)
         if any(reader in references for reader in readers):
@@ -160,8 +169,8 @@ def _iter_config_map_gaps(
         else:
             cause = GapCause.DATA_SETTING
         gap = _build_setting_gap(cause, obj, ("data", key), name)
-        # The render cache does not store the data, so a cold and a warm run would differ.
-        yield replace(gap, digest="") if obj.is_rendered else gap
+        # The render cache does not store the data, but only the digest of its settings.
+        yield replace(gap, digest=digests[key]) if obj.is_rendered else gap
 
 
 def _build_setting_gap(cause: GapCause, obj: KubeObject, path: FieldPath, object_name: str) -> Gap:

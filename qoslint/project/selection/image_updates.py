@@ -19,7 +19,7 @@ from collections.abc import Iterator
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, restrict_cluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.manifests.images import get_program, is_pause_image
+from qoslint.cluster.manifests.images import IMAGE_KEY, get_program, is_pause_image
 from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
 from qoslint.cluster.spec import EXPECTATION_KEYWORD
 from qoslint.core.span import FieldPath, get_at_path, split_lines, walk_fields
@@ -32,8 +32,8 @@ from qoslint.source.document import Document
 from qoslint.source.files.encoding import read_text
 
 _IMAGE_LINE = re.compile(
-    r"""(?P<key> \s* (-\s+)? "? (\w*([iI]mage|Tag|_tag) | tag | digest | newName | appVersion) "?: )
-        \s+ (&\S+\s+)? [^\s,#{[|>] [^\s,]* ,?
+    rf"""(?P<key> \s* (-\s+)? "? ({IMAGE_KEY}) "?: )
+        \s+ (&\S+\s+)? [^\s,#{{[|>] [^\s,]* ,?
         (?P<comment> \s+\#.* | \s* )""",
     re.VERBOSE,
 )

@@ -40,6 +40,13 @@ _DEPLOYMENTS = {
     Deployment.GIVEN: "qoslint checks it as it was given, and does not know what deploys it.",
     Deployment.EXPORTED: "{source} is an export of a cluster, and does not show what deploys it.",
 }
+_UNDEPLOYED = (
+    Deployment.NO_CLUSTER,
+    Deployment.OMITTED,
+    Deployment.LEFT_OUT,
+    Deployment.INPUT,
+    Deployment.UNREACHED,
+)
 _DECLARE_CLUSTER = "A cluster that Argo CD or Flux does not name needs an entry under `clusters`."
 _STATED = (EnvironmentSource.DEPLOYER, EnvironmentSource.CONFIGURATION)
 _ENVIRONMENTS = {
@@ -54,6 +61,11 @@ def describe_placement(placement: PlacementJson, cluster: str) -> str:
     """Say what deploys a source, and then what puts it into a cluster or environment."""
     sentences = _describe_deployment(placement), _describe_rule(placement, describe_place(cluster))
     return " ".join(filter(None, sentences))
+
+
+def describe_undeployed(placement: PlacementJson) -> str:
+    """Say why Argo CD or Flux does not deploy a source. Return "" if they do, or may."""
+    return _describe_deployment(placement) if placement["deployment"] in _UNDEPLOYED else ""
 
 
 def describe_corrections(placement: PlacementJson) -> str:

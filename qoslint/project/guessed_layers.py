@@ -39,10 +39,11 @@ class GuessedLayers:
         if not (chart and chart.is_standalone_chart and chart.variant):
             return ()
         assert isinstance(chart.spec, ChartSpec)
-        *lower, own = list_values_files(chart.spec.layers)
-        objects = self._find_own_objects(name) if lower else None
+        files = list_values_files(chart.spec.layers)
+        objects = self._find_own_objects(name) if len(files) > 1 else None
         if objects is None or _identify(outermost.data) in objects:
             return ()
+        *lower, own = files
         reason = (
             f"qoslint guessed that {own} is used together with {join_with_and(lower)}, "
             f"without which the {get_kind(outermost.data)} is not generated"

@@ -14,11 +14,13 @@ from qoslint.cluster.manifests.suppressions import COMMENT_MARKER
 from qoslint.core.results.findings import Finding, Location, Severity
 from qoslint.core.span import split_lines
 from qoslint.core.text import join_with_and
+from qoslint.discovery.targets import Part
 from qoslint.engine.deduplication import ViolationGroups
 from qoslint.engine.runner import Violation
 from qoslint.engine.suppression.collection import scan_comments
 from qoslint.engine.suppression.matching import qualify_label
 from qoslint.project.state import ProjectState
+from qoslint.source.files.paths import PathSet
 from qoslint.source.files.remote import is_mounted
 
 _PROBE = "ignore[PROBE]"
@@ -49,11 +51,39 @@ def _may_be_accepted(group: Sequence[Violation], head: ProjectState) -> bool:
         return False
     if group[0].full_nodes and len(head.all_clusters) > 1:
         return False  # On a shared line, it would also accept the full nodes of other clusters.
+    if group[0].exceeded_quota and any(_reaches_other_clusters(item, head) for item in group):
+        return False
     errors = (item for item in group if item.severity is Severity.ERROR)
     return any(
         item.lost or item.is_about_budget or item.baseline_state or item.may_be_deliberate
         for item in errors
     )
+
+
+def _reaches_other_clusters(violation: Violation, head: ProjectState) -> bool:
+    """Return whether the suppression of a violation may apply in another cluster or environment.
+
+    The plan answers that, because a change does not load the clusters that it leaves alone.
+    """
+    router, plan = head.selector.router, head.discovery.plan
+    file = violation.location.file
+    readers = [part for part in plan.parts if _reads_file(part, file)]
+    # An entry of `rules.exceptions` is not tied to a file.
+    if not readers or not _find_comment_place(violation.location, head):
+        readers = list(plan.parts)
+    routes = {part.route for part in readers}
+    common = {i for i in routes if router.is_standalone(i) and not plan.graph.variants.find(i)}
+    if common:  # What has no environment is a part of each environment.
+        routes.update(part.route for part in plan.parts if router.is_standalone(part.route))
+    names = {name for route in routes for name in router.find_names(route)}
+    names -= {router.name_variant(""), violation.affected.cluster}
+    return bool(names)
+
+
+def _reads_file(part: Part, file: str) -> bool:
+    if part.file or part.target is None:
+        return part.file == file
+    return file in part.target.files or part.is_built_from(PathSet.from_paths([file]))
 
 
 def _describe_suppression(group: Sequence[Violation], head: ProjectState) -> str:

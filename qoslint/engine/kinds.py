@@ -131,6 +131,14 @@ CHECK_KINDS = (
     CheckKind("check_namespace", "NamespaceView", subjects.collect_namespaces, Extent.NAMESPACE),
     CheckKind("check_amounts", "AdmittedWorkload", subjects.collect_admitted, needs=Fact.AMOUNTS),
     CheckKind("check_class", "AdmittedWorkload", subjects.collect_admitted, needs=Fact.CLASS),
+    CheckKind(
+        "check_critical_pod",
+        "CriticalPod",
+        subjects.collect_critical_pods,
+        Extent.CLUSTER,
+        _has_nodes,
+        needs=Fact.CLASS,
+    ),
     CheckKind("check_declared", "DeclaredObject", subjects.collect_declared_objects),
     CheckKind("check_context", "EvaluatedCluster", subjects.collect_clusters),
     CheckKind(

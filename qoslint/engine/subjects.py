@@ -44,6 +44,7 @@ from qoslint.discovery.targets import TargetStatus
 from qoslint.gitops.known_fields import DEPLOYER_SPECS
 from qoslint.k8s.admission.scope import ScopeObjectError
 from qoslint.k8s.admission.volume_claims import CLAIM_KIND
+from qoslint.k8s.api.pod import SYSTEM_CRITICAL_PRIORITY
 from qoslint.plugin.pods import PodView
 from qoslint.plugin.workloads import AdmittedWorkload, NamespaceView, ObjectView, WorkloadView
 from qoslint.source.document import Document, DocumentKey, InvalidDocument
@@ -140,6 +141,23 @@ class CheckInput:
     def is_selected(self, obj: ObjectId) -> bool:
         """Return whether an object is selected."""
         return (obj.source, obj.document) in self.selected
+
+
+class CriticalPod(NamedTuple):
+    """A pod of a system priority, and its cluster with all workloads."""
+
+    pod: PodView
+    whole: EvaluatedCluster
+
+
+def collect_critical_pods(run: CheckInput) -> Iterator[CheckSubject]:
+    """Yield one subject per distinct pod of a system priority."""
+    for cluster in run.clusters:
+        for evaluation, workloads in cluster.evaluations:
+            if (evaluation.effective.pod.priority or 0) >= SYSTEM_CRITICAL_PRIORITY:
+                view = PodView(evaluation.effective, evaluation.kubelets, None, evaluation)
+                affected = tuple(map(_build_affected_object, workloads))
+                yield CheckSubject(CriticalPod(view, cluster.whole or cluster), affected)
 
 
 def collect_pods(run: CheckInput) -> Iterator[CheckSubject]:

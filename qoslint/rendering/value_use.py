@@ -4,17 +4,19 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from types import MappingProxyType
 from typing import NamedTuple
 
+from qoslint.core.fields import as_mapping
 from qoslint.core.grouping import group_by
 from qoslint.core.serialization import decode_record, encode_record, register_types
-from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.span import FieldPath, get_at_path, omit_fields
 from qoslint.core.system.cache import Cache
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.charts import ChartTree, hide_files, load_chart
+from qoslint.renderers.helm.preparation import list_ignored_nulls
 from qoslint.renderers.helm.resource_settings import find_block
 from qoslint.renderers.helm.scopes import find_scope
 from qoslint.renderers.helm.sourcemap.sentinel_renders import LoadedRelease, search_releases
@@ -194,6 +196,18 @@ class ValueUseFinder:
         except (RenderError, CopyLimitError):
             return None
 
+    def may_read(self, chart: ChartSpec, keys: Iterable[FieldPath]) -> bool:
+        """Return whether a template may read one of some settings, in any branch."""
+        tree = self.load_tree(chart.directory)
+        if tree is None:
+            return True
+        values = build_release_values(chart.layers, chart.parameters, chart.directory)
+        merged = coalesce_values(tree, values)
+        reads, hidden = trace_reads(tree, merged), search.list_hidden_keys(tree, merged)
+        if reads is None:
+            return True
+        return any(reads.has_setting(key) or is_under_any_key(key, hidden) for key in keys)
+
     def _estimate(self, target: RenderTarget, tree: ChartTree) -> _Estimate:
         chart = target.spec
         assert isinstance(chart, ChartSpec)
@@ -210,7 +224,8 @@ class ValueUseFinder:
             return _Estimate(ValueUse())
         if not (settings or mappings):
             return _Estimate(ValueUse(defaults))
-        merged = coalesce_values(tree, values)
+        nulls = list_ignored_nulls(tree, chart)
+        merged = as_mapping(omit_fields(coalesce_values(tree, values), nulls))
         estimate = _estimate_settings(settings, chart, tree, merged)
         return estimate._replace(
             use=estimate.use._replace(defaults=defaults),

@@ -17,7 +17,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections import Counter
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache, cached_property
 from itertools import chain
@@ -27,9 +27,10 @@ from qoslint.cluster.names import rank_environment
 from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import Location, LossKind, LostValues, Severity
 from qoslint.core.results.verdicts import History, Loss
-from qoslint.core.span import get_line_span, split_lines
+from qoslint.core.span import FieldPath, format_field_path, get_line_span, split_lines
+from qoslint.core.text import join_with_or
 from qoslint.diff.messages import describe_amounts, describe_key_move, describe_replacements
-from qoslint.diff.records import ChangedSetting, LostSettings
+from qoslint.diff.records import ChangedSetting, KeyMove, LostSettings
 from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparing.comparison import ComparedRevisions
@@ -95,10 +96,14 @@ class LossEvidence:
             workloads = tuple(dict.fromkeys(item.after for item in own))
             completed.append(replace(violation, accounts_for=workloads).with_evidence(evidence))
         errors = [item for item in completed if item.evidence and item.severity is Severity.ERROR]
-        if errors and (advice := self._suggest_undoing(errors[0])):
+        move = self._find_move(errors[0]) if errors else None
+        if move and self._may_undoing_work(errors, move):
+            advice = describe_key_move(move)[1]
             completed = [replace(item, help=advice, is_help_to_undo=True) for item in completed]
             if taken:  # Undoing the move restores the container, which had no preset before.
                 completed = [replace(item, inherited={}) for item in completed]
+        elif move:
+            completed = [replace(item, help=_suggest_read_key(item)) for item in completed]
         if any(item.details for item in completed):
             return completed
         details = _describe_taken(taken)
@@ -106,15 +111,36 @@ class LossEvidence:
             details = self._describe_unchanged(errors)
         return [replace(item, details=details) for item in completed]
 
-    def _suggest_undoing(self, error: Violation) -> str:
-        """Name the former key of a Helm value, unless the rule knows both the key and the edit."""
+    def _find_move(self, error: Violation) -> KeyMove | None:
+        """Return how a Helm value moved, unless the rule knows both the key and the edit."""
         assert error.lost is not None
         has_help = error.help or error.baseline_remark
         if error.lost.kind not in _IN_HELM_VALUES or (error.suggested_keys and has_help):
-            return ""
+            return None
         values = self._compare_values(error.location.file)
-        move = values.find_move_under(error.location.span.start.line) if values else None
-        return describe_key_move(move)[1] if move else ""
+        return values.find_move_under(error.location.span.start.line) if values else None
+
+    def _may_undoing_work(self, errors: Sequence[Violation], move: KeyMove) -> bool:
+        """Return whether a template may read the former key, if only for a disabled component."""
+        answers = []
+        for error in errors:
+            assert error.lost is not None
+            if keys := [
+                old for key, _ in error.lost.values for old in _iter_former_keys(key, move)
+            ]:
+                answers.append(self._may_read(error, keys))
+        return not answers or any(answers)
+
+    def _may_read(self, error: Violation, keys: Sequence[FieldPath]) -> bool:
+        # A render shows what the analysis of the templates can miss.
+        if any(key[: len(other)] == other for key in keys for other in error.suggested_keys):
+            return True
+        if self._find_taken_settings(error) and not error.suggested_keys:
+            return True
+        head, source = self._compared.head, error.ref.object.source
+        targets = (i for i in head.discovery.plan.targets if i.document.source.id == source)
+        target = next(targets, None)
+        return target is None or head.loader.scanner.may_read_values(head.discovery, target, keys)
 
     def is_suppressed(self, violation: Violation) -> bool:
         """Return whether a loss is suppressed under the rule that names its cause."""
@@ -292,6 +318,38 @@ class LossEvidence:
                     return ()
                 lines += describe_amounts(evaluated, amounts)
         return tuple(lines) if len(lines) <= _MAX_LISTED_CONTAINERS else ()
+
+
+def _iter_former_keys(key: FieldPath, move: KeyMove) -> Iterator[FieldPath]:
+    """Yield the Helm key that a setting had, if it is the one that moved.
+
+    A move has the keys of the file, which can start above or below those of the release. It has
+    no list indexes, so a key that it removes may have been a list.
+    """
+    positions = [index for index, step in enumerate(key) if isinstance(step, str)]
+    old, new = move.before[move.depth :], move.after[move.depth :]
+    positions = positions[-len(new) :]
+    if tuple(key[index] for index in positions) != new:
+        return
+    parent, rest = key[: positions[0]], key[positions[0] :]
+    if len(new) > len(old):
+        yield (*parent, *key[positions[1] :])
+    elif len(new) == len(old):
+        yield (*parent, old[0], *rest[1:])
+    else:
+        yield (*parent, old[0], *rest)
+        yield (*parent, old[0], 0, *rest)
+
+
+def _suggest_read_key(violation: Violation) -> str:
+    """Return the help for a Helm value whose former key has no effect either."""
+    if not violation.suggested_keys:
+        return violation.help
+    keys = join_with_or(f"`{format_field_path(key)}`" for key in violation.suggested_keys)
+    return (
+        f"No template reads the former key either. Move the values to {keys}, if that is for "
+        "the same container. If you no longer need them, delete them."
+    )
 
 
 def _is_from_comparison(violation: Violation) -> bool:

@@ -18,7 +18,8 @@ from itertools import chain
 from pathlib import Path
 from typing import TypeAlias, TypeVar
 
-from qoslint.core.span import FieldPath, get_at_path
+from qoslint.core.fields import as_mapping
+from qoslint.core.span import FieldPath, get_at_path, omit_fields
 from qoslint.renderers.errors import RenderError
 from qoslint.renderers.helm.charts import ChartTree, load_chart
 from qoslint.renderers.helm.preparation import (
@@ -79,7 +80,9 @@ class LoadedRelease:
         prepared = prepare_chart(tree, release.chart._replace(skip_schema=True))
         # Drop the Int64 types. The copy would hard-code those values and override the sentinels.
         self.prepared = prepared._replace(values=json.loads(json.dumps(prepared.values)))
-        self.merged = coalesce_values(self.prepared.tree, self.prepared.values)
+        merged = coalesce_values(self.prepared.tree, self.prepared.values)
+        self.merged = as_mapping(omit_fields(merged, prepared.ignored_nulls))
+        """The values as they are meant, so without what an ignored null should remove."""
         self.release = release
         self.budget = TrialBudget()
         self._checkout = checkout

@@ -12,12 +12,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from qoslint.core.fields import as_mapping, get_str
+from qoslint.core.fields import as_mapping, get_field, get_str
 from qoslint.core.span import FieldPath, get_at_path, list_path_prefixes, walk_fields
 from qoslint.renderers.helm.charts import ChartTree
 from qoslint.renderers.helm.resource_settings import split_words
 from qoslint.renderers.helm.sourcemap.sentinel_renders import SentinelRender
 from qoslint.renderers.helm.sourcemap.sentinels import find_tokens
+from qoslint.renderers.parsing import is_setting_path
 from qoslint.renderers.records import RenderedTemplate
 from qoslint.source.document import parse_valid_documents
 
@@ -56,6 +57,7 @@ class ContainerIndex:
 
         self._by_key: dict[FieldPath, list[set[str]]] = defaultdict(list)
         self._images: dict[FieldPath, set[str]] = defaultdict(set)
+        self._fields: dict[FieldPath, set[FieldPath]] = defaultdict(set)
         for sentinel_render in sentinel_renders:
             for words, container in _iter_containers(sentinel_render.templates.values()):
                 for token in find_tokens(container) & sentinel_render.sentinels.keys():
@@ -63,6 +65,13 @@ class ContainerIndex:
                     for prefix in list_path_prefixes(key):
                         self._by_key[prefix].append(words)
                         self._images[prefix].add(get_str(container, "image"))
+                self._index_fields(container, sentinel_render)
+
+    def _index_fields(self, container: object, sentinel_render: SentinelRender) -> None:
+        for field, value in walk_fields(get_field(container, "resources")):
+            if is_setting_path(field):
+                for token in find_tokens(value) & sentinel_render.sentinels.keys():
+                    self._fields[sentinel_render.sentinels[token].key].add(field)
 
     def is_misdirected(self, key: FieldPath, destination: FieldPath) -> bool:
         """Return whether `key` names a container, and `destination` sizes only different ones."""
@@ -79,6 +88,10 @@ class ContainerIndex:
     def get_images(self, key: FieldPath) -> set[str]:
         """Return the images of the containers that a key sizes."""
         return self._images[key]
+
+    def get_fields(self, key: FieldPath) -> set[FieldPath]:
+        """Return the fields of `resources` that a key sets, such as `limits.cpu`."""
+        return self._fields[key]
 
 
 def may_have_container(chart: ChartTree, component: str) -> bool:

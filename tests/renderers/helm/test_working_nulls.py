@@ -1,0 +1,133 @@
+"""A null is advised, and taken to apply, only where it works."""
+
+import json
+
+import pytest
+
+from tests.renderers.helm.builders import POD, chart
+
+pytestmark = pytest.mark.slow
+
+DEFAULTS = "server: {resources: {requests: {memory: 1Gi}, limits: {memory: 2Gi}}}\n"
+PROD = "web/values-prod.yaml"
+EMPTY = "server: {resources: {limits: {}}}"
+LIMIT = "(.Values.server.resources.limits).memory"
+
+
+def check(repository, files):
+    """Return the help of each QOS711, and the errors."""
+    report = repository.write(files).check()
+    assert not report.failed_checks
+    errors = [item.rule for item in report.findings if item.severity.name == "ERROR"]
+    return [item.help for item in report.findings if item.rule == "QOS711"], errors
+
+
+def print_limit(action):
+    resources = (
+        "\n        requests: {{ toJson .Values.server.resources.requests }}"
+        f"\n        limits:\n          memory: {action}"
+    )
+    template = POD.replace("{{ toJson .Values.server.resources }}", resources)
+    return chart(template=template, values=DEFAULTS)
+
+
+def add_context(kind, spec):
+    text = f"{{apiVersion: v1, kind: {kind}, metadata: {{name: team}}, spec: {spec} }}"
+    return chart(values=DEFAULTS) | {"web/templates/context.yaml": text}
+
+
+@pytest.mark.parametrize(
+    ("files", "reason"),
+    [
+        (print_limit(f"{{{{ {LIMIT} }}}}"), "that Kubernetes rejects"),
+        (print_limit(f'"{{{{ {LIMIT} }}}}"'), "that Kubernetes rejects"),
+        (print_limit(f'{{{{ {LIMIT} | default "512Mi" }}}}'), "that Kubernetes rejects"),
+        (add_context("ResourceQuota", "{hard: {limits.memory: 8Gi}}"), "would reject Pod"),
+        (
+            add_context(
+                "LimitRange",
+                "{limits: [{type: Container, max: {memory: 4Gi}, default: {memory: 512Mi}}]}",
+            ),
+            "would reject Pod",
+        ),
+    ],
+    ids=["null amount", "empty amount", "low fallback", "quota", "LimitRange"],
+)
+def test_a_null_that_gets_the_pod_rejected_is_not_advised(repository, files, reason):
+    [advice], errors = check(repository, files | {PROD: EMPTY})
+    assert reason in advice
+    assert "write `null`" not in advice
+    assert errors == []
+    assert check(repository, {PROD: EMPTY.replace("{}", "null")})[1]
+    assert check(repository, {PROD: EMPTY.replace("{}", "{memory: 3Gi}")}) == ([], [])
+
+
+def test_a_null_that_changes_nothing_is_not_advised(repository):
+    files = print_limit(f'{{{{ {LIMIT} | default "2Gi" }}}}')
+    [advice], _ = check(repository, files | {PROD: EMPTY})
+    assert "falls back to the same values" in advice
+
+
+def test_a_null_is_advised_if_the_quota_needs_no_limit(repository):
+    files = add_context("ResourceQuota", "{hard: {requests.memory: 8Gi}}")
+    [advice], _ = check(repository, files | {PROD: EMPTY})
+    assert "write `null`" in advice
+    assert check(repository, {PROD: EMPTY.replace("{}", "null")}) == ([], [])
+
+
+NULL = {"db": {"server": {"resources": {"limits": None}}}}
+WRAPPER = chart(template="", values="team: shop") | chart("web/charts/db", values=DEFAULTS)
+
+
+def build_release(values=None):
+    source = {"kind": "GitRepository", "name": "flux-system"}
+    spec = {"chart": "web", "sourceRef": source, "valuesFiles": ["web/values.yaml", PROD]}
+    release = {
+        "apiVersion": "helm.toolkit.fluxcd.io/v2",
+        "kind": "HelmRelease",
+        "metadata": {"name": "web", "namespace": "shop"},
+        "spec": {"chart": {"spec": spec}, "values": values or {}},
+    }
+    return {"release.yaml": json.dumps(release)}
+
+
+def find_limit(repository):
+    [pod] = repository.facts()["clusters"][0]["pods"]
+    return pod["limits"].get("memory")
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {PROD: json.dumps(NULL)},
+        {PROD: json.dumps(NULL), "web/values.yaml": f"db: {{{DEFAULTS.replace('2Gi', '3Gi')}}}"},
+        {PROD: "db: {port: 1}", "web/values.yaml": json.dumps(NULL)},
+        {PROD: f"db: {{{EMPTY}}}"},
+    ],
+    ids=["null", "over the parent's limit", "in the first file", "empty mapping"],
+)
+def test_a_null_for_a_subchart_belongs_in_the_helm_release(repository, files):
+    [advice], _ = check(repository, WRAPPER | build_release() | files)
+    assert "`spec.values` of the HelmRelease" in advice
+    assert find_limit(repository) == "2Gi"
+
+    assert check(repository, build_release(NULL)) == ([], [])
+    assert find_limit(repository) is None
+
+
+def test_a_null_in_values_files_applies_if_the_release_has_values_for_the_subchart(repository):
+    files = WRAPPER | build_release({"db": {"port": 1}}) | {PROD: json.dumps(NULL)}
+    assert check(repository, files) == ([], [])
+    assert find_limit(repository) is None
+
+
+def test_a_null_in_values_files_applies_to_the_chart_itself(repository):
+    files = chart(values=DEFAULTS) | build_release() | {PROD: json.dumps(NULL["db"])}
+    assert check(repository, files) == ([], [])
+    assert find_limit(repository) is None
+
+
+def test_an_ignored_null_hides_no_misplaced_value(repository):
+    values = {"db": NULL["db"] | {"resources": {"requests": {"cpu": "1"}}}}
+    advice, _ = check(repository, WRAPPER | build_release() | {PROD: json.dumps(values)})
+    assert len(advice) == 2

@@ -8,18 +8,36 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from operator import attrgetter
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.what_if import TemplateEdit, admit_with_edits
 from qoslint.cluster.manifests.objects import iter_authored_containers
+from qoslint.core.grouping import group_by
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.discovery.result import UnreadValue
 from qoslint.renderers.helm.value_use.suggestions import find_amount_field
 
 
-def drop_rejected_nulls(value: UnreadValue, clusters: Sequence[EvaluatedCluster]) -> UnreadValue:
-    """Return an empty mapping without the nulls for which admission would reject a pod."""
+def drop_rejected_nulls(
+    values: Sequence[UnreadValue], clusters: Sequence[EvaluatedCluster]
+) -> Iterator[UnreadValue]:
+    """Yield the values, without the nulls that do not work for every release that reads them."""
+    tried = [_try_admission(value, clusters) for value in values]
+    mappings = (value for value in tried if value.unread.kept and not value.unread.is_null)
+    by_line = group_by(mappings, attrgetter("location"))
+    for value in tried:
+        unread = value.unread
+        for other in by_line.get(value.location, ()):
+            if unread.nulls and not other.unread.nulls:
+                unread = unread._replace(nulls=(), null_failure=other.unread.null_failure)
+            if not other.unread.limit_nulls:
+                unread = unread._replace(limit_nulls=())
+        yield replace(value, unread=unread)
+
+
+def _try_admission(value: UnreadValue, clusters: Sequence[EvaluatedCluster]) -> UnreadValue:
     unread = value.unread
     if unread.limit_nulls and _explain_rejection(value, unread.limit_nulls, clusters):
         unread = unread._replace(limit_nulls=())

@@ -358,12 +358,12 @@ def collect_documents(run: CheckInput) -> Iterator[CheckSubject]:
 
 def collect_unread_values(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield each resource setting in Helm values that has no effect."""
-    for found in run.unread_values:
-        value = found
-        if value.unread.nulls or value.unread.limit_nulls:
-            from qoslint.analysis.rejected_nulls import drop_rejected_nulls  # Few runs need it.
+    values = list(run.unread_values)
+    if any(value.unread.nulls or value.unread.limit_nulls for value in values):
+        from qoslint.analysis.rejected_nulls import drop_rejected_nulls  # Few runs need it.
 
-            value = drop_rejected_nulls(value, run.whole_clusters)
+        values = list(drop_rejected_nulls(values, run.whole_clusters))
+    for value in values:
         affected = _list_in_clusters(run, value.target, f"release {value.release}")
         yield CheckSubject(value, affected, value.location)
 

@@ -7,7 +7,7 @@ from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.admission.effective_pod import EffectivePod, Fact
+from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload, Fact
 from qoslint.core.run_cache import cache_for_run
 from qoslint.engine.subjects import CriticalPod
 from qoslint.k8s.api.pod import SYSTEM_CRITICAL_PRIORITY
@@ -51,7 +51,7 @@ def _find_missing_room(
     """Try the advice on every pod of the cluster that gets it, whether that is selected or not."""
     from qoslint.analysis.raised_requests import find_missing_room  # Few runs need it.
 
-    reported = []
+    reported: list[EvaluatedWorkload] = []
     for evaluation, workloads in whole.evaluations:
         pod = PodView(evaluation.effective, evaluation.kubelets, None, evaluation)
         is_known = workloads[0].is_known(Fact.CLASS)

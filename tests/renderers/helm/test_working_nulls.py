@@ -68,6 +68,15 @@ def test_a_null_that_changes_nothing_is_not_advised(repository):
     assert "falls back to the same values" in advice
 
 
+def test_a_shared_null_must_work_in_every_environment(repository):
+    files = add_context("ResourceQuota", "{hard: {limits.memory: 8Gi}}")
+    quota = files["web/templates/context.yaml"]
+    files["web/templates/context.yaml"] = f"{{{{ if .Values.quota }}}}\n{quota}\n{{{{ end }}}}"
+    files |= {"web/values-common.yaml": EMPTY, PROD: "a: 1", "web/values-dev.yaml": "quota: true"}
+    [advice], _ = check(repository, files)
+    assert "would reject Pod" in advice
+
+
 def test_a_null_is_advised_if_the_quota_needs_no_limit(repository):
     files = add_context("ResourceQuota", "{hard: {requests.memory: 8Gi}}")
     [advice], _ = check(repository, files | {PROD: EMPTY})

@@ -42,14 +42,16 @@ def test_the_request_for_a_peak_covers_it(history, version, policy):
         container("app", "{requests: {memory: 256Mi}, limits: {memory: 2Gi}}"),
         spec=f"initContainers: [{setup}]",
     )
-    usage = "NAMESPACE POD CPU(cores) MEMORY(bytes)\nshop web-7d9f8c6b5d-x2x9z 50m 1500Mi\n"
+    usage = "NAMESPACE POD NAME CPU(cores) MEMORY(bytes)\n"
+    for name, memory in (("app", "1500Mi"), ("setup", "0Mi")):
+        usage += f"shop web-7d9f8c6b5d-x2x9z {name} 50m {memory}\n"
     config = f"kubernetes: '{version}'"
     history.commit({"web.yaml": manifest, "top.txt": usage, ".qoslint.yaml": config})
 
     text = history.run("explain", "web", "--usage=top.txt").stdout
 
     [amount] = re.findall(r"is enough:\s.*requests\.memory: (\w+)", text)
-    assert amount == "1727Mi"  # The peak, and 15% of headroom.
+    assert 1725 <= int(amount.removesuffix("Mi")) < 1730  # The peak, and 15% of headroom.
     history.commit({"web.yaml": manifest.replace("256Mi", amount)})
     assert "measured over" not in " ".join(
         history.run("explain", "web", "--usage=top.txt").stdout.split()

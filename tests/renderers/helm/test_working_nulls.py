@@ -88,14 +88,14 @@ NULL = {"db": {"server": {"resources": {"limits": None}}}}
 WRAPPER = chart(template="", values="team: shop") | chart("web/charts/db", values=DEFAULTS)
 
 
-def build_release(values=None):
+def build_release(values=None, sources=()):
     source = {"kind": "GitRepository", "name": "flux-system"}
     spec = {"chart": "web", "sourceRef": source, "valuesFiles": ["web/values.yaml", PROD]}
     release = {
         "apiVersion": "helm.toolkit.fluxcd.io/v2",
         "kind": "HelmRelease",
         "metadata": {"name": "web", "namespace": "shop"},
-        "spec": {"chart": {"spec": spec}, "values": values or {}},
+        "spec": {"chart": {"spec": spec}, "values": values or {}, "valuesFrom": sources},
     }
     return {"release.yaml": json.dumps(release)}
 
@@ -124,8 +124,13 @@ def test_a_null_for_a_subchart_belongs_in_the_helm_release(repository, files):
     assert find_limit(repository) is None
 
 
-def test_a_null_in_values_files_applies_if_the_release_has_values_for_the_subchart(repository):
-    files = WRAPPER | build_release({"db": {"port": 1}}) | {PROD: json.dumps(NULL)}
+@pytest.mark.parametrize(
+    "release",
+    [build_release({"db": {"port": 1}}), build_release(sources=[{"kind": "Secret", "name": "db"}])],
+    ids=["inline", "unreadable"],
+)
+def test_a_null_in_values_files_applies_beside_values_for_the_subchart(repository, release):
+    files = WRAPPER | release | {PROD: json.dumps(NULL)}
     assert check(repository, files) == ([], [])
     assert find_limit(repository) is None
 

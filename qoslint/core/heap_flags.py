@@ -39,7 +39,7 @@ _DECIDING_LINE = re.compile(
 """A line that sets `maxmemory`, or that may do so through another file or a placeholder."""
 _MAX_MEMORY = re.compile(r"""\s*+maxmemory\s++(["']?)([0-9]{1,18})([kmg]?)(b?)\1\s*+""")
 _MAX_MEMORY_LINE = re.compile(r"^[ \t]*+maxmemory[ \t]", re.IGNORECASE | re.MULTILINE)
-_UNKNOWN_MAX_MEMORY = "maxmemory unknown"
+UNKNOWN_MAX_MEMORY = "maxmemory unknown"
 
 _POWERS = {"": 0, "k": 1, "m": 2, "g": 3, "t": 4}
 MILLION = 1_000_000
@@ -133,7 +133,7 @@ def _reduce_entry(key: str, value: str) -> str:
     if cache := parse_max_memory(value):
         lines.append(cache.setting)
     elif has_max_memory(value):
-        lines.append(_UNKNOWN_MAX_MEMORY)
+        lines.append(UNKNOWN_MAX_MEMORY)
     return "\n".join(filter(None, lines))
 
 

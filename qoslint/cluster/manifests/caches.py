@@ -23,6 +23,7 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.cluster.manifests.heaps import (
     ConfigMapFinder,
+    ConfigMapMatch,
     ProgramInput,
     list_arguments,
     read_entries,
@@ -30,6 +31,7 @@ from qoslint.cluster.manifests.heaps import (
 from qoslint.cluster.manifests.images import get_program
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
 from qoslint.core.heap_flags import (
+    UNKNOWN_MAX_MEMORY,
     HeapLimit,
     has_max_memory,
     may_name_cache,
@@ -176,7 +178,7 @@ def _read_script(
 def _find_mounted_entry(
     file: str, container: Fields, pod_spec: Fields, find: ConfigMapFinder
 ) -> ProgramInput | None:
-    """Return the entry of a ConfigMap that a container sees as `file`, if that is certain.
+    """Return what a container sees as `file`, or None if no ConfigMap or Secret provides it.
 
     The cache omits the entries without a setting, so one that is missing counts as empty.
     """
@@ -193,24 +195,26 @@ def _find_mounted_entry(
     if mount.get("subPathExpr"):
         return None
     in_volume = posixpath.normpath(f"./{get_str(mount, 'subPath')}{path.removeprefix(root)}")
+    sources = list(_iter_volume_sources(pod_spec, get_str(mount, "name")))
     entries: list[ProgramInput] = []
-    is_known = False
-    for source in _iter_config_map_sources(pod_spec, get_str(mount, "name")):
-        match = find(get_str(source, "name"))
-        by_key, is_known = read_entries(match), is_known or match.is_certain
+    is_readable = True
+    for source in (as_mapping(item.get("configMap")) for item in sources):
+        match = find(get_str(source, "name")) if source else ConfigMapMatch()
+        by_key, is_readable = read_entries(match), is_readable and match.is_certain
         if not source.get("items"):
             entries = by_key.get(in_volume, entries)
         for item in iter_mappings(source.get("items")):
             if posixpath.normpath(get_str(item, "path")) == in_volume:
                 entries = by_key.get(get_str(item, "key"), [])
-    entry = entries[0] if entries else ProgramInput("", "", (), is_certain=is_known)
-    return entry if entry.is_certain else None
+    if entries and entries[0].is_certain and entries[0].value:
+        return entries[0]
+    return ProgramInput("", "" if is_readable else UNKNOWN_MAX_MEMORY, ()) if sources else None
 
 
-def _iter_config_map_sources(pod_spec: Fields, volume_name: str) -> Iterator[Fields]:
-    """Yield the ConfigMaps of a volume. In a projected volume, a later file replaces an earlier."""
+def _iter_volume_sources(pod_spec: Fields, volume_name: str) -> Iterator[Fields]:
+    """Yield a volume's ConfigMaps and Secrets. If it is projected, a later file replaces others."""
     for volume in iter_mappings(pod_spec.get("volumes")):
         if volume.get("name") == volume_name:
             for source in (volume, *iter_mappings(get_field(volume, "projected", "sources"))):
-                if config_map := as_mapping(source.get("configMap")):
-                    yield config_map
+                if source.get("configMap") or source.get("secret"):
+                    yield source

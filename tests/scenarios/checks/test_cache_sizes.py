@@ -6,7 +6,7 @@ from textwrap import indent
 
 import pytest
 
-from qoslint.core.heap_flags import parse_max_memory
+from qoslint.core.heap_flags import parse_max_memory, read_heap_settings
 from qoslint.source.document import load_yaml
 from tests.builders import deployment
 from tests.renderers.builders import CANARY, assert_second_run_is_cached, make_cached_runner
@@ -305,6 +305,14 @@ INCLUDE = 'ARGS+=("--include" "/etc/redis.conf")'
         ([COPY, INCLUDE, "sed -i 's/^maxmemory .*//' /etc/redis.conf", START], False),
         (["SIZE=1mb", "[ $A ] && SIZE=2gb", "redis-server --maxmemory $SIZE"], False),
         ([f"cat {FILE}", "redis-server --port 1"], False),
+        (['[ -z "$SIZE" ] && SIZE=2gb', "redis-server --maxmemory $SIZE"], False),
+        ([f'OPTIONS="{FILE} $MORE"', "redis-server $OPTIONS"], False),
+        ([f"CONF=${{CONF:-{FILE}}}", "redis-server $CONF"], False),
+        ([COPY, INCLUDE, "ARGS+=(--port 1 $MORE)", START], False),
+        ([COPY, INCLUDE, 'ARGS+=(--replicaof "$HOST" "$PORT")', START], True),
+        ([COPY, INCLUDE, "cat /image/more.conf >> /etc/redis.conf", START], False),
+        ([COPY, INCLUDE, "cp /conf/$ROLE.conf /etc/redis.conf", START], False),
+        ([COPY, INCLUDE, "[ $A ] && redis-server /etc/redis.conf --sentinel", START], False),
         ([COPY, "pgrep redis-server"], False),
     ],
 )
@@ -330,6 +338,28 @@ def test_start_script_counts_if_all_its_sizes_are_too_large(
 def test_mounted_script_counts_only_if_it_runs(repository, command, is_reported):
     found = find_in_script(repository, command, f'exec redis-server {FILE} "$@"')
     assert bool(found) == is_reported
+
+
+@pytest.mark.parametrize("others", [[], [{"secret": {"name": "more"}}]], ids=["none", "secret"])
+def test_file_that_a_secret_may_provide_hides_the_size(repository, others):
+    volume = {"projected": {"sources": [{"configMap": {"name": "conf"}}, *others]}}
+    script = start_script(COPY, "cat /conf/more.conf >> /etc/redis.conf", INCLUDE, START)
+    files = {"app.yaml": server(["/conf/run.sh"], volume, image="redis:8"), "conf.yaml": script}
+    rules = [item.rule for item in repository.write(files).check().findings]
+    assert ("QOS504" in rules) == (not others)
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        f"curl https://config.example/{CANARY}/redis.conf > /r.conf; redis-server /r.conf",
+        f"PASSWORD={CANARY}/a; wait_for redis-server $PASSWORD",
+    ],
+)
+def test_no_password_is_kept_as_a_path(script):
+    kept = read_heap_settings({"data": {"run.sh": script}})["run.sh"]
+    assert "script start" in kept
+    assert CANARY not in kept
 
 
 def test_advice_for_a_script_removes_the_finding(repository):

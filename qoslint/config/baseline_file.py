@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -18,6 +18,7 @@ from qoslint.config.file import (
 )
 from qoslint.core.errors import UsageError
 from qoslint.core.results.findings import Baseline, FindingKey
+from qoslint.gitops.destinations import clean_cluster_name
 
 _SCHEMA_VERSION = 1
 
@@ -37,7 +38,11 @@ def read_baseline(name: str, path: Path | None = None) -> Baseline:
     file = parse_config_text(text, Path(), name, "")
     check_value_limit(name, file.data)
     file.validate("baseline")
-    return Baseline(dict(_parse_entries(file)), frozenset(file.data.get("clusters", ())))
+    counts: Counter[FindingKey] = Counter()
+    for key, count in _parse_entries(file):
+        counts[replace(key, cluster=clean_cluster_name(key.cluster))] += count
+    clusters = frozenset(map(clean_cluster_name, file.data.get("clusters", ())))
+    return Baseline(dict(counts), clusters)
 
 
 def _parse_entries(file: ConfigFile) -> Iterator[tuple[FindingKey, int]]:

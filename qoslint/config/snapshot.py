@@ -22,6 +22,7 @@ from qoslint.core.results.gaps import Gap, GapCause
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
 from qoslint.core.text import join_truncated, join_with_and
+from qoslint.gitops.destinations import clean_cluster_name
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.source.document import Document
 
@@ -56,7 +57,8 @@ class Snapshot:
     def cluster(self) -> str:
         """The cluster that the file, or else its default name, states; "" if neither does."""
         default = _DEFAULT_NAME.fullmatch(posixpath.basename(self.file.name))
-        return str(self.file.data.get("cluster") or (default and default[1]) or "")
+        name = self.file.data.get("cluster") or (default and default[1]) or ""
+        return clean_cluster_name(str(name))
 
     @cached_property
     def objects(self) -> tuple[KubeObject, ...]:
@@ -135,7 +137,7 @@ class SnapshotReader:
         named = [item for item in self._shared if item.cluster and item.cluster in names]
         if option and (option in named or (self._has_one_cluster and not option.cluster)):
             return self._use(option)
-        stated = own and own.file.data.get("cluster")
+        stated = own and own.file.data.get("cluster") and own.cluster
         if stated and stated not in names:
             raise self._config.field_error((*entry, "snapshot"), f"is of cluster {stated!r}")
         return self._use(own or next(iter(named), None))

@@ -10,7 +10,11 @@ from qoslint.gitops.applying import find_default_method
 from qoslint.gitops.objects import GitOpsObject, TargetResolution
 from qoslint.renderers.target import RenderTarget, UnresolvedTarget
 from qoslint.source.document import ApplyMethod
-from qoslint.source.files.urls import strip_credentials, strip_server_login
+from qoslint.source.files.urls import (
+    strip_credentials,
+    strip_query_credentials,
+    strip_server_credentials,
+)
 
 IN_CLUSTER = "in-cluster"
 """Argo CD's name for its own cluster."""
@@ -19,18 +23,26 @@ _GENERIC_NAMES = ("admin", "cluster", "kubeconfig", "remote", "spoke", "target",
 _LOCAL_HOSTS = ("kubernetes.default.svc", "kubernetes.default.svc.cluster.local")
 
 
-def strip_destination_login(destination: str) -> str:
-    """Remove the login from a server URL. A cluster name such as `admin@prod` stays whole."""
+def strip_destination_credentials(destination: str) -> str:
+    """Remove the credentials from a server URL. A cluster name such as `admin@prod` stays whole."""
     if "://" in destination:
-        return strip_server_login(destination)
-    return strip_credentials(destination)
+        return strip_server_credentials(destination)
+    return strip_credentials(strip_query_credentials(destination))
 
 
 def normalize_destination(destination: str) -> str:
-    """Return a cluster name unchanged, and a server URL without scheme, login and default port."""
-    address = strip_destination_login(destination).removeprefix("https://")
+    """Return a cluster name unchanged, and a URL without scheme, credentials and default port."""
+    address = strip_destination_credentials(destination).removeprefix("https://")
     address = address.rstrip("/").removesuffix(":443")
     return IN_CLUSTER if address in _LOCAL_HOSTS else address
+
+
+def clean_cluster_name(name: str) -> str:
+    """Return the name of a cluster that a file or an option calls by a server with a credential.
+
+    Any other name is the user's choice, and stays as it is.
+    """
+    return name if strip_query_credentials(name) == name else normalize_destination(name)
 
 
 def add_destination(
@@ -46,7 +58,7 @@ def add_destination(
     parent = owner.document.source.route
     destination = normalize_destination(
         get_str(spec, "destination", "name")
-        or strip_server_login(get_str(spec, "destination", "server"))
+        or strip_server_credentials(get_str(spec, "destination", "server"))
         or _name_remote_cluster(get_field(spec, "kubeConfig"), owner.namespace)
     )
     if isinstance(resolution, RenderTarget) and resolution.apply_method is ApplyMethod.UNKNOWN:

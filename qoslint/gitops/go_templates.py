@@ -35,7 +35,7 @@ from qoslint.renderers.helm.renderers import HelmRequest, HelmResponse
 from qoslint.renderers.helm.rendering import get_runner
 from qoslint.renderers.records import HelmRenderer
 from qoslint.renderers.secrets import iter_scalars
-from qoslint.source.files.urls import iter_logins
+from qoslint.source.files.urls import iter_credentials
 from qoslint.source.syntax.json_text import dump_json
 
 _Item = TypeVar("_Item")
@@ -257,11 +257,11 @@ class GoTemplateEngine:
         return ()
 
     def _store(self, job: _Job) -> None:
-        """Cache the result of a job, unless it may repeat the login of a URL."""
+        """Cache the result of a job, unless it may repeat a credential of a URL."""
         if not job.program.dialect.is_cacheable:
             return
         record = encode_record(self._outputs[job])
-        if not any(iter_logins(record)):
+        if not any(iter_credentials(record)):
             self._cache.put(self._build_key(job), record)
 
     def _record(self, job: _Job, output: _Outcome) -> None:

@@ -20,6 +20,7 @@ from qoslint.config.snapshot import Snapshot, build_default_name, read_snapshot
 from qoslint.core.errors import ConfigError, UsageError
 from qoslint.core.schema import Json
 from qoslint.core.text import format_count, join_with_and
+from qoslint.gitops.destinations import clean_cluster_name
 from qoslint.project.plugin_loader import load_plugins
 
 _EVERYDAY_OPTIONS = {
@@ -126,7 +127,8 @@ def command(
     default = _find_default_output(cluster)
     output = output or default
     previous = _read_previous(output)
-    recorded = previous.file.data.get("cluster", "") if previous else ""
+    cluster = clean_cluster_name(cluster)
+    recorded = clean_cluster_name(previous.file.data.get("cluster", "") if previous else "")
     if cluster and recorded not in ("", cluster):
         raise UsageError(f"{output} is of cluster {recorded!r}; choose another file with -o")
     with show_progress():

@@ -36,7 +36,7 @@ from qoslint.gitops.repository import (
 )
 from qoslint.renderers.records import ArgoCluster
 from qoslint.source.files.recorder import Recorder
-from qoslint.source.files.urls import redact_url, strip_server_login
+from qoslint.source.files.urls import redact_url, strip_server_credentials
 
 register_types(ArgoCluster)
 
@@ -102,7 +102,7 @@ def list_registered_clusters(
 def _read_address(secret: ObjectHandle) -> ArgoCluster:
     cluster = read_cluster_secret(secret.load().data)
     assert cluster is not None
-    return ArgoCluster(cluster.name, redact_url(strip_server_login(cluster.server)))
+    return ArgoCluster(cluster.name, redact_url(strip_server_credentials(cluster.server)))
 
 
 def _list_paths(handle: ObjectHandle) -> list[ReferencedPath]:

@@ -44,6 +44,18 @@ _PRIVATE_PARAMETER = re.compile(
 )
 _SCHEME = re.compile(r"\A\w+://")
 _HOST_AND_PATH = re.compile(r"(?:\w+://)?[\w-]++(?>(?:\.[\w-]++)+)(?::\d++)?/")
+_HOST_BEFORE_QUERY = re.compile(r"(?:^|//|@)[\w-]++(?>(?:\.[\w-]++)+)(?::\d++)?(?:/[^?@]*+)?(?=\?)")
+_QUERY = re.compile(r"""(?<=[\w/])\?([^\s"']+)""")
+_CREDENTIAL_NAME = re.compile(
+    r"""(?:token|key|secret|pass(?:word|wd|phrase|code)?|pwd?|auth(?:orization)?|cred(?:ential)?s?
+        |sig(?:nature)?|jwt|bearer|session(?:_?id)?)=
+    """,
+    re.VERBOSE | re.IGNORECASE,
+)
+_RANDOM_WORD = re.compile(
+    r"(?<![A-Za-z\d])(?=[A-Z\d]*+[a-z])(?=[a-z\d]*+[A-Z])(?=[A-Za-z]*+\d++[A-Za-z])[A-Za-z\d]{10}"
+)
+"""A word such as `xK4f9TzQ2m`, which has both cases and a digit inside it."""
 _SSH_USER = re.compile(r"ssh://[\w.-]+@")
 _WORD = re.compile(r"\S+")
 _MARKS = re.compile("[@?&]")
@@ -104,8 +116,38 @@ def strip_server_login(server: str) -> str:
     return server.replace(find_server_login(server), "", 1)
 
 
-def iter_logins(text: str) -> Iterator[str]:
-    """Yield the login of each URL in a text, with its `@`."""
+def strip_query_credentials(server: str) -> str:
+    """Remove the parameters that authenticate. Any other, such as `cluster=east`, may select."""
+    if "?" not in server:
+        return server
+    # A `?` before an `@` is part of a password, unless a host comes first.
+    host = _HOST_BEFORE_QUERY.search(server)
+    start = server.find("?", host.end() if host else server.rfind("@") + 1)
+    if start < 0:
+        return server
+    address, parameters = server[:start], server[start + 1 :].split("&")
+    kept = [parameter for parameter in parameters if not _is_credential(parameter)]
+    return f"{address}?{'&'.join(kept)}" if kept else address
+
+
+def _is_credential(parameter: str) -> bool:
+    if _CREDENTIAL_NAME.search(parameter):
+        return True
+    name, separator, value = parameter.partition("=")
+    if not (separator and value.strip("=")):  # A token can stand alone, and end with `=`.
+        name, value = "", parameter
+    return "cluster" not in name.lower() and _RANDOM_WORD.search(value) is not None
+
+
+def strip_server_credentials(server: str) -> str:
+    """Remove the login from the URL of an API server, and the credentials from its query."""
+    return strip_server_login(strip_query_credentials(server))
+
+
+def iter_credentials(text: str) -> Iterator[str]:
+    """Yield the login of each URL in a text, with its `@`, and each credential of its query."""
+    for query in _QUERY.findall(text):
+        yield from filter(_is_credential, query.split("&"))
     if "@" in text:
         for start, end in iter_private_ranges(text):
             if text.startswith("@", end):

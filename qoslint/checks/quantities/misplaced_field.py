@@ -35,6 +35,7 @@ from qoslint.core.text import join_truncated, join_with_and, join_with_or
 from qoslint.source.document import parse_if_text
 from qoslint.source.files.paths import is_under_templates
 from qoslint.source.locations import locate_field
+from qoslint.source.masking.messages import hide_joined_entry, hide_joined_words
 
 
 def check_declared(declared: DeclaredObject) -> Iterator[Problem]:
@@ -123,7 +124,7 @@ def _join_settings(lost: LostValues) -> str:
     settings = set()
     for path, value in lost.values:
         keys = tuple(step for step in path[-2:] if isinstance(step, str))
-        settings.add(f"{format_field_path(keys)} {value}")
+        settings.add(f"{format_field_path(keys)} {hide_joined_entry(str(value))}")
     return join_truncated(sorted(settings))
 
 
@@ -195,4 +196,6 @@ def _has_comment(obj: KubeObject, path: FieldPath) -> bool:
 def _is_writable(value: object) -> TypeGuard[EditValue]:
     if isinstance(value, dict):
         return all(map(_is_writable, value.values()))
+    if isinstance(value, str):  # JSON and SARIF show the text of a fix.
+        return hide_joined_words(value) == value
     return not isinstance(value, list)

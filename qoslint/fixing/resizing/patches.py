@@ -47,7 +47,7 @@ from qoslint.source.edit.fields import NewItem, SourceField, SourceFiles
 from qoslint.source.edit.splices import TextBlock, format_block, format_items
 from qoslint.source.files.remote import is_mounted
 
-_ORDER_COMMENT = "# An entry with only a name keeps the order. Remove it if the base removes it."
+ORDER_COMMENT = "# An entry with only a name keeps the order. Remove it if the base removes it."
 
 
 @dataclass(frozen=True)
@@ -310,7 +310,7 @@ def format_patch(
     lines = list(format_block(header | body, 0, 2))
     items = (value for path, value in walk_fields(body) if path and isinstance(path[-1], int))
     if any(len(as_mapping(item)) == 1 for item in items):
-        lines.insert(0, _ORDER_COMMENT)
+        lines.insert(0, ORDER_COMMENT)
     return lines
 
 

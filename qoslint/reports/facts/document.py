@@ -42,6 +42,7 @@ from qoslint.reports.common.documents import (
     serialize_quantities,
     serialize_rejections,
 )
+from qoslint.source.masking.labels import mask_annotations, mask_labels
 
 CgroupJson = TypedDict(
     "CgroupJson",
@@ -141,9 +142,9 @@ class PodFacts(TypedDict):
     replicas: int | None
     """Number of replicas; None if unknown."""
     labels: dict[str, str]
-    """Labels of the pod."""
+    """Labels of the pod. A value that may be a password is `***`."""
     annotations: dict[str, str]
-    """Annotations of the pod."""
+    """Annotations of the pod. A value is `***` unless it is an amount, a Boolean or a name."""
     target: str
     """The file or directory that produced the workload."""
     tags: list[str]
@@ -273,8 +274,8 @@ def _serialize_pod(evaluated: EvaluatedWorkload, cluster: EvaluatedCluster) -> P
         "name": workload.object.name,
         "role": workload.role or None,
         "replicas": workload.replicas,
-        "labels": dict(workload.pod_labels),
-        "annotations": dict(workload.pod_annotations),
+        "labels": mask_labels(workload.pod_labels),
+        "annotations": mask_annotations(workload.pod_annotations),
         "target": workload.object.file,
         "tags": list(workload.tags),
         "partial": bool(workload.operator_changes),

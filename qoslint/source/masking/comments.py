@@ -1,4 +1,4 @@
-"""Remove the comments from a line that an excerpt shows, since people keep old passwords there.
+"""Hide the comments in an excerpt or a diff, since people keep old passwords there.
 
     memory: 200m  # was hunter2              memory: 200m
     note: "a # b"                            note: "a # b"
@@ -10,8 +10,9 @@ The line may not parse, so its comments are found without a parser.
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable, Iterator
 
-from qoslint.source.masking.values import ACTION, mask_values, subtract_ranges
+from qoslint.source.masking.values import ACTION, Range, mask_values, subtract_ranges
 
 _TOKEN = re.compile(
     r"""\{\{-?\s*+/\*(?P<template>.*?)(?:\*/|$)
@@ -22,6 +23,7 @@ _TOKEN = re.compile(
     """,
     re.VERBOSE,
 )
+_TEMPLATE_COMMENT_END = "*/"
 
 
 def hide_comments(line: str, kept: int | None, *, keeps_actions: bool) -> str:
@@ -44,3 +46,23 @@ def hide_comments(line: str, kept: int | None, *, keeps_actions: bool) -> str:
             hidden += subtract_ranges(token.end(), len(line), actions)
             break
     return mask_values(line, hidden)
+
+
+def find_comments(lines: Iterable[str], public: str) -> Iterator[list[Range]]:
+    """Yield the text of the comments on each line of a file, except for the comment `public`."""
+    is_open = False  # The comment of a template can have several lines.
+    for line in lines:
+        offset = 0
+        if is_open:
+            offset = len(line.partition(_TEMPLATE_COMMENT_END)[0])
+            is_open = offset == len(line)
+        hidden = [(0, offset)]
+        for token in _TOKEN.finditer(line, offset):
+            if token["template"] is not None:
+                hidden.append(token.span("template"))
+                is_open = token.end("template") == len(line)
+            elif token["yaml"]:
+                if line[token.start() :] != public:
+                    hidden.append((len(line) - len(line[token.end() :].lstrip()), len(line)))
+                break
+        yield hidden

@@ -15,6 +15,7 @@ from qoslint.source.masking.labels import hide_label_values, mask_label
 from qoslint.source.masking.messages import (
     hide_assigned_value,
     hide_joined_entry,
+    hide_joined_words,
     hide_quoted_assignments,
 )
 from qoslint.source.masking.values import QUANTITY_LISTS, is_meant_as_resource, mask_setting
@@ -41,7 +42,7 @@ def _mask_scalar(text: str, path: FieldPath) -> str:
         text = mask_setting(key, text)
     elif parent == "nodeSelector":
         text = mask_label(key, text)
-    return hide_assigned_value(text)
+    return hide_joined_words(hide_assigned_value(text))
 
 
 def _is_among_quantities(path: FieldPath) -> bool:

@@ -7,19 +7,24 @@ public, so only a value that does not look like one is hidden:
       pool: gpu-a100                           pool: gpu-a100
       dsn: s3cret!                             dsn: *******
       adminPassword: hunter2                   adminPassword: *******
+
+`facts` lists all labels and annotations of a pod. An annotation can be any text, such as the login
+of a monitoring agent, so only a value that is known to be harmless is shown.
 """
 
 from __future__ import annotations
 
 import json
 import re
+from collections.abc import Callable, Mapping
 
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
 from qoslint.k8s.api.validation.field import format_bad_value
 from qoslint.k8s.api.validation.names import is_valid_label_value
 from qoslint.source.files.urls import iter_private_ranges
-from qoslint.source.masking.messages import HIDDEN
+from qoslint.source.masking.messages import HIDDEN, hide_assigned_value
 from qoslint.source.masking.values import (
+    is_amount,
     is_password_key,
     is_prose,
     list_entries,
@@ -30,6 +35,9 @@ from qoslint.source.masking.values import (
 _LABEL_MAPS = ("labels", "matchLabels", "nodeSelector")
 _JOINED_NAME = re.compile(r"(?:(?:[A-Z]++|[a-z\d]{1,24}+)(?:[._+-]++|$))+")
 """A name that may be too long for a label, or has a version such as `1.2.3+a1`."""
+_CAPITALIZED_WORDS = re.compile(r"(?:[A-Z][a-z]{2,}+)+")
+"""A name such as `RuntimeDefault`, or `True`."""
+_QUANTITY = re.compile(r"\d++(?:\.\d++)?(?:[KMGTPE]i|[numkMGTPE])?")
 
 
 def mask_label(key: str, value: str) -> str:
@@ -45,6 +53,32 @@ def _is_meant_as_label(key: str, value: str) -> bool:
     has_prefix = "/" in key  # No setting has a key such as `helm.sh/chart`.
     is_valid = not any(is_valid_label_value(value))
     return has_prefix or is_valid or is_prose(value) or bool(_JOINED_NAME.fullmatch(value))
+
+
+def mask_labels(labels: Mapping[str, str]) -> dict[str, str]:
+    """Return the labels, with `***` for each value that a finding would hide."""
+    return _hide_entries(labels, lambda key, value: mask_label(key, value) == value)
+
+
+def mask_annotations(annotations: Mapping[str, str]) -> dict[str, str]:
+    """Return the annotations, with `***` for each value but an amount, a Boolean or a name."""
+    return _hide_entries(annotations, _is_public_annotation)
+
+
+def _is_public_annotation(key: str, value: str) -> bool:
+    if is_password_key(key):
+        return False
+    shapes = _QUANTITY, _JOINED_NAME, _CAPITALIZED_WORDS
+    return is_amount(value) or any(shape.fullmatch(value) for shape in shapes)
+
+
+def _hide_entries(
+    entries: Mapping[str, str], is_public: Callable[[str, str], bool]
+) -> dict[str, str]:
+    return {
+        hide_assigned_value(key): value if is_public(key, value) else HIDDEN
+        for key, value in entries.items()
+    }
 
 
 def is_label_field(field: str) -> bool:

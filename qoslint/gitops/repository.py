@@ -105,6 +105,8 @@ class LocalRepository(NamedTuple):
     """Whether Argo CD runs with one of the options in `argocd.options`."""
     find_plugin_command: Callable[[str], str] = lambda _: ""
     """A function from the name of a config management plugin to its command, or "" if unknown."""
+    read_patterns: Callable[[str], str] = lambda _: ""
+    """Like `read`, for a `.sourceignore`, which Flux does not decode."""
     list_mount: Callable[[str], Sequence[str]] = lambda _: ()
     """A function from the id of a remote source to its sorted files, which `files` omits."""
     list_symlinks: Callable[[str], Collection[str]] = lambda _: ()

@@ -42,6 +42,7 @@ def _build_inputs(
     revisions = overrides.pop("revisions", ())
     overrides["is_checked_revision"] = lambda name: any(fnmatchcase(name, i) for i in revisions)
     fields = {"origins": (ORIGIN,), "templates": ENGINE, **overrides}
+    fields["read_patterns"] = lambda file: texts.get(file) or ""
     repository = LocalRepository(sorted(texts), texts.get, **fields)
     return parsed, repository._replace(
         find_plugin_command=lambda name: find_plugin_commands(texts.values()).get(name, ""),

@@ -17,10 +17,15 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
+from qoslint.source.files.encoding import identify_stand_in
 from qoslint.source.files.paths import has_wildcard
+from qoslint.source.files.worktree import UnreadableFileError, WorkTree
 
 _MAX_LINE_BYTES = 64 * 1024
 """Flux stops reading at a line of this length (bufio.MaxScanTokenSize)."""
+_BOM = "\ufeff"
+_STRAY_BYTE = re.compile("[\udc80-\udcff]")
+"""Matches a byte that is not UTF-8, in the result of `read_patterns`."""
 _ANY_DIRECTORIES = "**"
 _MEMBER = r"(\\.|[^-\]\\])"
 _RANGE = re.compile(f"{_MEMBER}(?:-{_MEMBER})?", re.DOTALL)
@@ -58,6 +63,35 @@ class IgnorePattern(NamedTuple):
                 return False
         has_matched_file = not is_directory and next(remaining, None) is None
         return bool(self.steps) and not (self.needs_directory and has_matched_file)
+
+
+def read_patterns(tree: WorkTree, file: str) -> str:
+    """Return the text of an ignore file as Flux sees it, byte for byte, or "" if it is unreadable.
+
+    A byte order mark is part of the first line, and each line in UTF-16 has null bytes.
+    """
+    try:
+        content = tree.read(file)
+    except UnreadableFileError:
+        return ""
+    return "" if identify_stand_in(content) else content.decode(errors="surrogateescape")
+
+
+def describe_wrong_encoding(text: str) -> str:
+    """Say how the encoding of an ignore file spoils a pattern, or return "" if it does not.
+
+    The file is the subject of the result, as in ".sourceignore starts with ...".
+    """
+    if "\0" in text:
+        return "is in an encoding such as UTF-16, so Flux matches none of its patterns"
+    meant = text.removeprefix(_BOM)
+    if meant != text and has_patterns(meant.partition("\n")[0]):
+        return "starts with a byte order mark, so Flux does not match its first pattern"
+    if meant != text and not has_patterns(meant):
+        return "starts with a byte order mark, which Flux takes for a pattern"
+    if any(map(_STRAY_BYTE.search, _iter_lines(meant))):
+        return "has a pattern whose encoding is not UTF-8, so Flux does not match it"
+    return ""
 
 
 def has_patterns(text: str) -> bool:

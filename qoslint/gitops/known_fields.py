@@ -97,7 +97,7 @@ def check_fields(
             if (*root, *path) in dict(iter_misspelled_fields(owner.group, owner.kind, owner.data)):
                 continue  # QOS710 reports it.
             cause = GapCause.MISSPELLED_FIELD
-            remedy = _format_suggestions(suggestions)
+            remedy = _format_suggestions(suggestions, names[-1], root)
         yield Gap(
             cause,
             f"{field} of {title or owner.title}",
@@ -117,14 +117,19 @@ def iter_misspelled_fields(group: str, kind: str, data: object) -> Iterator[tupl
             names = tuple(key for key in path if isinstance(key, str))
             suggestions = _suggest_fields(names, schema)
             if _has_carrier(suggestions):
-                yield (*root, *path), _format_suggestions(suggestions)
+                yield (*root, *path), _format_suggestions(suggestions, names[-1], root)
 
 
 def _has_carrier(fields: Iterable[str]) -> bool:
     return any(_CARRIER.search(field) for field in fields)
 
 
-def _format_suggestions(fields: Iterable[str]) -> str:
+def _format_suggestions(fields: Sequence[str], name: str, root: FieldPath) -> str:
+    """Suggest the fields, whose paths start at `root`, instead of a field that is called `name`."""
+    if name in fields and not root:
+        return f"Did you mean to put `{name}` one level higher, beside the key that it is under?"
+    if name in fields:  # Only its place is wrong, so the name alone would say nothing.
+        fields = [f"{format_field_path(root)}.{field}" for field in fields]
     return f"Did you mean {join_with_or(f'`{field}`' for field in fields)}?"
 
 

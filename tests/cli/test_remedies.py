@@ -262,10 +262,10 @@ def test_separator_completes_the_output_of_a_command(repository, qoslint):
 def test_missing_class_is_added(repository, qoslint, kind, group, field, body):
     files = {"web.yaml": pod("web") + f"  {field}: a"}
     repository.write(files)
-    assert f"Add each missing {kind} to Git, or to a file that you pass" in qoslint("check").stdout
+    assert f"Add each missing {kind} to Git, or to a file that you list" in qoslint("check").stdout
     definition = f"apiVersion: {group}.k8s.io/v1\nkind: {kind}\nmetadata: {{name: a}}\n{body}"
-    repository.write({"class.yaml": definition})
-    assert_complete(qoslint, "--context", "class.yaml")
+    repository.write({"class.yaml": definition, ".qoslint.yaml": "context: [class.yaml]"})
+    assert_complete(qoslint)
 
 
 def test_templated_values_are_listed_with_their_helmfile(repository, qoslint):

@@ -91,7 +91,9 @@ def report_no_limit_range(workloads: Sequence[EvaluatedWorkload]) -> Notice:
     else:
         subject = f"namespace {names[0]}" if names[0] else "the namespace that you deploy to"
     is_decisive = any(item.qos and lacks_main_request(item) for item in workloads)
+    assumption = f"Assuming no LimitRange in {subject}."
     return Notice(
-        f"Assuming no LimitRange in {subject}. If there is one, pass its file with --context.",
+        f"{assumption} If there is one, pass its file with --context.",
         kind=NoticeKind.INFO if is_decisive else NoticeKind.ASSUMPTION,
+        diff_message=f"{assumption} If there is one, add its file to `context` in .qoslint.yaml.",
     )

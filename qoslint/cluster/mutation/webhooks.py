@@ -41,6 +41,7 @@ from qoslint.cluster.mutation.mutations import MutatingPolicy, MutationEffect, M
 from qoslint.cluster.mutation.webhook_configurations import find_injector_name, list_injector_names
 from qoslint.core.fields import Fields, as_mapping, as_str, get_field
 from qoslint.core.results.findings import FieldRef
+from qoslint.core.results.gaps import ADD_TO_CONTEXT
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.k8s.admission.assignments import ResourceAssignment, is_order_dependent
 from qoslint.k8s.admission.injection import ContainerInjection, Injection
@@ -398,7 +399,8 @@ class Webhooks:
                 reason = str(error)
         if reason:
             remedy = (
-                f"Pass what is missing with --context, or write your own {injector.name} profile."
+                f"Add what is missing to {ADD_TO_CONTEXT}, or write your own {injector.name} "
+                "profile."
             )
             mutation = UnknownMutation(injector.product, reason, trigger, remedy=remedy)
             return InjectionPlan(unknown=(mutation,))

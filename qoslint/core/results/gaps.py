@@ -14,7 +14,7 @@ from typing import NamedTuple, TypeAlias
 
 from qoslint.core.serialization import register_types
 
-ADD_TO_CONTEXT = "a file that you pass with --context"
+ADD_TO_CONTEXT = "a file that you list under `context` in .qoslint.yaml"
 OR_EXCLUDE = ". To skip this instead, pass `{exclude}`."
 _IGNORE_FIELDS = "add `ignoreFields: {fields}` to .qoslint.yaml."
 _SKIP_KINDS = "declare that the kind has no pods: add `kinds: {kinds}` to .qoslint.yaml."

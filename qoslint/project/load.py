@@ -68,6 +68,7 @@ def _load_revisions(run_spec: RunSpec, shared: SharedRenders) -> ProjectState:
         if run_spec.base:
             base, head = loaders
             head.keep_assumed_remotes(base.discovery)
+            base.adopt_site_guesses(head.discovery)
         if _fetch_missing_sources(loaders):
             continue
         run_specs = _load_selection(loaders, evaluator)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable
 from functools import partial
+from itertools import chain
 from posixpath import dirname
 
 from qoslint.cluster.inventory import build_import_filter, build_inclusion_filter
@@ -20,7 +21,7 @@ from qoslint.project.fetching import Fetcher, FetchMode
 from qoslint.project.installations.cluster_inputs import add_cluster_inputs
 from qoslint.project.run_spec import RunSpec
 from qoslint.renderers.kustomize.references import walk_includes
-from qoslint.renderers.options import RenderOptions
+from qoslint.renderers.options import RenderOptions, ValuesRole
 from qoslint.rendering.shared_renders import SharedRenders
 from qoslint.source.files.encoding import read_text
 from qoslint.source.files.paths import PathSet, is_under_any
@@ -47,6 +48,7 @@ class RevisionLoader:
         self._wanted = wanted
         self.shared = shared
         self._remotes = dict(config.rendering.remotes)
+        self._stated_values: dict[str, ValuesRole] = {}
         self._context_builds: set[str] = set()
         self._kind_filter = build_kind_filter(config.plugins.kinds, config.clusters)
 
@@ -54,7 +56,10 @@ class RevisionLoader:
         """Find all targets and their clusters, with the remote sources that are fetched so far."""
         config = self.run_spec.config
         options = config.rendering._replace(
-            mounts=self.fetcher.mounts, wanted=self._wanted, remotes=self._remotes
+            mounts=self.fetcher.mounts,
+            wanted=self._wanted,
+            remotes=self._remotes,
+            stated_values=self._stated_values,
         )
         plan_only = options._replace(wanted=PathSet.from_paths(()))
         paths = []
@@ -107,6 +112,21 @@ class RevisionLoader:
         lost = {url: root for url, root in _find_assumed_remotes(base).items() if url not in known}
         if lost:
             self._remotes = self._remotes | lost
+            self.discover()
+
+    def adopt_site_guesses(self, head: Discovery) -> None:
+        """Discover again if only one revision takes a `values-base.yaml` for an environment.
+
+        That guess decides which values every environment of the chart gets. A change that switches
+        it deploys nothing, so both revisions must be compared under the same guess.
+        """
+        own = {file.path: file for file in chain(*self.discovery.values_files.values())}
+        switched = {}
+        for file in chain(*head.values_files.values()):
+            if file.path in own and bool(file.name_keys) != bool(own[file.path].name_keys):
+                switched[file.path] = ValuesRole(file.variant, file.scope, file.name_keys)
+        if switched:
+            self._stated_values = self._stated_values | switched
             self.discover()
 
     def fetch_missing(self) -> bool:

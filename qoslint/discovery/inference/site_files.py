@@ -6,7 +6,8 @@
     name: base            name: summit
     host: base.example    host: summit.example
 
-It states its name where the others state theirs, and they repeat most of its keys.
+It states its name where the others state theirs, and they repeat most of its other keys, and all
+its requests and limits.
 """
 
 from __future__ import annotations
@@ -18,8 +19,9 @@ from functools import partial
 from typing import TypeAlias
 
 from qoslint.core.fields import Fields, as_mapping
-from qoslint.core.span import FieldPath, omit_fields, walk_fields
+from qoslint.core.span import FieldPath, walk_fields
 from qoslint.discovery.inference.values_names import SITE_NAMES, ValuesFile, read_stem, remove_word
+from qoslint.renderers.parsing import is_setting_path
 from qoslint.source.document import load_yaml_cached
 from qoslint.source.files.recorder import Recorder
 from qoslint.source.syntax.loader import YamlError
@@ -36,33 +38,36 @@ def name_sites(
         if name not in SITE_NAMES or not file.is_certain:
             yield file
             continue
-        site = replace(file, variant=name, scope="")
         siblings = [item for item in files if item.variant and item.is_certain]
         siblings = list(filter(file.is_layer_of, siblings))
         key = "site", name, file.path, *(f"{item.variant}: {item.path}" for item in siblings)
-        yield site if recorder.get_row(key, partial(_is_site, site, siblings, read)) else file
+        name_keys = recorder.get_row(key, partial(_find_name_keys, file.path, name, siblings, read))
+        yield replace(file, variant=name, scope="", name_keys=name_keys) if name_keys else file
 
 
-def edits_only_evidence(old_text: str, new_text: str) -> bool:
-    """Return whether an edit only adds or removes top-level keys, or edits a site's name."""
-    old, new = _load_values(old_text), _load_values(new_text)
-    paths: set[FieldPath] = {(key,) for key in old.keys() ^ new.keys()}
-    for name in SITE_NAMES:
-        paths |= _find_naming_paths(old, name) | _find_naming_paths(new, name)
-    return omit_fields(old, paths) == omit_fields(new, paths)
-
-
-def _is_site(site: ValuesFile, siblings: Sequence[ValuesFile], read: _Reader) -> bool:
-    own = _load_values(read(site.path))
-    naming_paths = _find_naming_paths(own, site.variant)
+def _find_name_keys(
+    file: str, name: str, siblings: Sequence[ValuesFile], read: _Reader
+) -> tuple[str, ...]:
+    """Return the keys under which a site and its siblings state their names; none for a layer."""
+    own = _load_values(read(file))
+    naming_paths = _find_naming_paths(own, name)
     if not naming_paths:
-        return False
-    are_alike = []
+        return ()
+    are_alike, keys = [], set[str]()
     for sibling in siblings:
         values = _load_values(read(sibling.path))
-        is_named = not naming_paths.isdisjoint(_find_naming_paths(values, sibling.variant))
-        are_alike.append(is_named and _is_majority([_repeats(values, own, key) for key in own]))
-    return _is_majority(are_alike)
+        common = naming_paths & _find_naming_paths(values, sibling.variant)
+        keys.update(map(_format_set_key, common))
+        are_alike.append(bool(common) and _repeats(values, own, common))
+    return tuple(sorted(keys)) if _is_majority(are_alike) else ()
+
+
+def _format_set_key(path: FieldPath) -> str:
+    """Return a path as `helm --set` takes it."""
+    key = ""
+    for step in path:
+        key += f"[{step}]" if isinstance(step, int) else "." + str(step).replace(".", r"\.")
+    return key.removeprefix(".")
 
 
 def _load_values(text: str | None) -> Fields:
@@ -76,18 +81,21 @@ def _find_naming_paths(values: Fields, name: str) -> set[FieldPath]:
     return {path for path, value in walk_fields(values) if value == name}
 
 
-def _repeats(values: Fields, original: Fields, key: str) -> bool:
-    """Return whether values have a top-level key of the original, and most of what is below it."""
-    if key not in values:
-        return False
-    paths = {path for path, _ in walk_fields(values[key])}
-    are_repeated = []
-    for path, value in walk_fields(original[key]):
+def _repeats(values: Fields, original: Fields, naming_paths: set[FieldPath]) -> bool:
+    """Return whether values have all settings of the original, and most of its other keys."""
+    paths = {path for path, _ in walk_fields(values)}
+    below: dict[str | int, list[bool]] = {}
+    for path, value in walk_fields(original):
+        if is_setting_path(path) and path not in paths:
+            return False
+        if path in naming_paths or isinstance(value, dict):
+            continue
+        answers = below.setdefault(path[0], [])
         # Each site has its own lists, and switches its own applications on.
-        is_in_list = any(isinstance(step, int) for step in path)
-        if not (is_in_list or isinstance(value, dict | bool)):
-            are_repeated.append(path in paths)
-    return not are_repeated or _is_majority(are_repeated)
+        if not (isinstance(value, bool) or any(isinstance(step, int) for step in path)):
+            answers.append(path in paths)
+    are_repeated = [_is_majority(answers or [key in values]) for key, answers in below.items()]
+    return not below or _is_majority(are_repeated)
 
 
 def _is_majority(answers: Sequence[bool]) -> bool:

@@ -35,6 +35,8 @@ class ValuesFile:
     """Whether no other chart can be meant."""
     scope: str = ""
     """For shared values, the directory whose environments share them; "" for all."""
+    name_keys: tuple[str, ...] = ()
+    """If only its content shows that it is an environment, the keys that hold its name."""
 
     def is_layer_of(self, other: ValuesFile) -> bool:
         """Return whether these are shared values, on which the file of a variant is layered."""

@@ -17,7 +17,6 @@ from qoslint.core.results.doubts import DoubtKind, Doubts, select_doubts
 from qoslint.core.results.gaps import GapCause
 from qoslint.core.results.verdicts import DeploymentStatus, History
 from qoslint.core.span import FILE_START, LineIndex
-from qoslint.discovery.inference.values_names import SITE_NAMES
 from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparing.broken_files import add_broken_files
@@ -279,10 +278,7 @@ class BaseEvidence:
             if old.route.ends == old_route.ends:
                 return old
         # A namesake that the head still has, as in another cluster, is another target.
-        gone = (old for old in namesakes if (name, old.route) not in self._head_names)
-        # So is that of the site `base`, which disappears if its values are now taken for a layer.
-        other_sites = SITE_NAMES - {route.variant}
-        return next((old for old in gone if old.route.variant not in other_sites), None)
+        return next((old for old in namesakes if (name, old.route) not in self._head_names), None)
 
     def _list_old_variants(self, route: Route) -> list[TargetStatus]:
         root, targets = self.find_old_path(route.file), self._base.discovery.plan.targets

@@ -7,26 +7,17 @@ The cluster of a route is often a guess from other files, so a change can alter 
 
 The same target still reaches web by the same route, so `prod` stands for `in-cluster`. If a change
 deploys web somewhere new, the head has a route or a target that the base lacks.
-
-A change can also switch the guess whether `values-base.yaml` is a layer or an environment. That
-deploys nothing either, although every environment of the chart is then rendered with other values.
 """
 
 from __future__ import annotations
 
-import posixpath
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import cached_property
 
 from qoslint.diff.matching import pair_clusters
-from qoslint.discovery.inference.site_files import edits_only_evidence
-from qoslint.discovery.inference.values_names import SITE_NAMES
-from qoslint.discovery.layout import CHART_FILE
-from qoslint.gate.comparing.files import ChangedFiles
-from qoslint.project.selection.types import TargetName, get_route, name_target
+from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
-from qoslint.renderers.parsing import digest_settings
 from qoslint.rendering.field_sources import get_document_target
 from qoslint.source.document import AnyDocument, Document, Route
 
@@ -46,35 +37,7 @@ class Regrouping:
         clusters: set[str] = set()
         for item in (document, *self._copies.get((document, cluster), ())):
             clusters |= self._follow_route(item, cluster) or {renamed}
-        return clusters.union(self._relayered.get(get_route(document).file, ()))
-
-    def is_only_relayered(self, document: AnyDocument, files: ChangedFiles) -> bool:
-        """Return whether only another guess about a chart's layers can explain a new error.
-
-        The edit that switches the guess must be the only one. The base did not check a new site at
-        all, so there only the edits to what the document is built from count.
-        """
-        route, head = get_route(document), self._head
-        if route.file not in self._relayered:
-            return False
-        edited = [*files.base_files, *files.new_files]
-        if route.variant in SITE_NAMES:
-            edited = list(filter(files.is_edited, self._iter_inputs(document)))
-        guessed = {file.path for file in head.discovery.values_files[posixpath.dirname(route.file)]}
-        return all(file in guessed and self._only_switches_guess(file) for file in edited)
-
-    def _iter_inputs(self, document: AnyDocument) -> Iterator[str]:
-        """Yield the files that the target of a document, and each one above it, reads or lacks."""
-        names = set(map(name_target, (document, *self._head.iter_deployers(document))))
-        for target in self._head.discovery.plan.targets:
-            if (target.name, target.route) in names:
-                yield from (*target.inputs, *target.unread_paths)
-
-    def _only_switches_guess(self, file: str) -> bool:
-        old, new = self._base.read_text(file), self._head.read_text(file)
-        if old is None or new is None or digest_settings(old) != digest_settings(new):
-            return False
-        return edits_only_evidence(old, new)
+        return clusters
 
     def is_left_behind(self, document: Document) -> bool:
         """Return whether an object is checked on its own only because the change stops using it.
@@ -114,20 +77,6 @@ class Regrouping:
             return False
         had_clusters = bool(self._base.selector.router.declared)
         return had_clusters or self._base.discovery.plan.graph.is_unreached(base_route)
-
-    @cached_property
-    def _relayered(self) -> Mapping[str, set[str]]:
-        """By Chart.yaml, the head's clusters, if only one revision takes a file for a layer."""
-        head, clusters = self._head, {}
-        for chart, files in head.discovery.values_files.items():
-            old = self._base.discovery.values_files.get(chart, ())
-            former = {file.path: file.variant for file in old}
-            if any(former.get(file.path, file.variant) != file.variant for file in files):
-                clusters[posixpath.join(chart, CHART_FILE)] = set[str]()
-        for target in head.discovery.plan.targets:
-            if target.route.file in clusters:
-                clusters[target.route.file] |= head.selector.router.find_names(target.route)
-        return clusters
 
     @cached_property
     def _renames(self) -> Mapping[str, str]:

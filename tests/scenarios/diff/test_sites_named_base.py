@@ -31,6 +31,7 @@ spec:
 """
 APPLICATIONS = "{{- range $name, $_ := .Values.apps }}\n" + APPLICATION + "{{- end }}\n"
 NAMED, UNNAMED = "site: base\napps: {web: true}\n", "apps: {web: true}\n"
+SIZED = "res: {requests: {cpu: 1, memory: 1Gi}, limits: {memory: 1Gi}}"
 BASE, RIDGE = "sites/values-base.yaml", "sites/values-ridge.yaml"
 
 
@@ -77,6 +78,11 @@ def list_failures(history):
         ("base", "env: base\nhost: a", "env: live\nhost: b", False),
         ("base", "env: dev\nhost: a", "env: prod\nhost: b", False),
         ("base", "env: base\nweb: {a: 1, b: 1, c: 1}", "env: prod\nweb: {a: 2}", False),
+        ("base", "env: base\nhost: a\nreplicas: 1", "env: prod\nreplicas: 3", False),
+        ("base", "g: {env: base}\nhost: a\nzone: a", "g: {env: prod}\nhost: b", False),
+        ("base", "env: base\na: 1\nb: 1\n" + SIZED, "env: prod\na: 2\nb: 2", False),
+        ("base", "env: base\n" + SIZED, "env: prod\nres: {requests: {cpu: 2, memory: 2}}", False),
+        ("base", "env: base\n" + SIZED, "env: prod\n" + SIZED, True),
         ("default", "env: default\nhost: a", "env: prod\nhost: b", False),
     ],
 )
@@ -190,3 +196,42 @@ def test_switching_the_guess_excuses_no_new_error(history, old, new, mistake, ru
     history.commit(build_sites(old))
     history.commit({BASE: new} | mistake)
     assert {error["rule"] for error in list_errors(history, "--since=HEAD~1")} == {rule}
+
+
+SITE, LAYER = "site: base\nhost: a\n", "site: base\nhost: a\nzone: x\n"
+OWN, PROD = "web/values-base.yaml", "web/values-prod.yaml"
+SINGLE = build_chart("web") | {PROD: "site: prod\nhost: b\n"}
+WORKER = format_pod("worker", requests="memory: 2Gi", limits="memory: 1Gi")
+OPTIONAL_WORKER = {"web/templates/b.yaml": "{{ if .Values.worker }}\n" + WORKER + "{{ end }}"}
+
+
+@pytest.mark.parametrize(
+    ("files", "old", "new", "rule"),
+    [
+        (OPTIONAL_WORKER, SITE, LAYER + "worker: true", "QOS201"),
+        ({"web/values.yaml": "memory: 2Gi"}, LAYER + "memory: 1Gi", SITE, "QOS201"),
+        (
+            {"web/templates/b.yaml": "# {{ .Values.db.host }}"},
+            SITE + "db: {host: x}",
+            SITE,
+            "QOS901",
+        ),
+    ],
+)
+def test_the_key_that_switches_the_guess_can_be_a_mistake(history, files, old, new, rule):
+    history.commit(SINGLE | files | {OWN: old})
+    assert list_staged_errors(history, {OWN: new}) == [rule]
+
+
+@pytest.mark.parametrize(("old", "new"), [("", "zone: y\n"), ("zone: y\n", "")])
+def test_an_unrelated_file_beside_a_switch_makes_no_old_error_new(history, old, new):
+    values = {OWN: LAYER, "web/values.yaml": "memory: 2Gi", PROD: SINGLE[PROD] + old}
+    history.commit(SINGLE | values)
+    assert list_staged_errors(history, {PROD: SINGLE[PROD] + new, "README.md": "Web\n"}) == []
+
+
+@SWITCHES
+def test_switching_the_guess_changes_no_pod(history, old, new):
+    history.commit(build_sites(old))
+    history.repository.write({BASE: new})
+    assert history.changes()["workloads"] == []

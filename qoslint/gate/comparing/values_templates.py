@@ -8,7 +8,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import replace
+from pathlib import PurePosixPath
 
 from qoslint.cluster.manifests.images import IMAGE_KEY
 from qoslint.core.results.gaps import OR_EXCLUDE, Gap, GapCause
@@ -17,11 +19,22 @@ from qoslint.gate.comparing.files import ChangedFiles
 from qoslint.project.gaps.inputs import build_file_gap
 from qoslint.project.state import ProjectState
 from qoslint.renderers.records import ChartSpec
+from qoslint.rendering.checkout import Checkout, CopyLimitError
 from qoslint.source.document import Document, Route, Source, parse_documents
+from qoslint.source.files.paths import find_enclosing
 from qoslint.source.files.worktree import SkipReason
 from qoslint.source.path_roles import is_values_template, is_vendored
 
-_IMAGE_KEY = re.compile(IMAGE_KEY)
+_IMAGE_FIELD = re.compile(
+    rf"""(?:.*\.)?
+    (?: {IMAGE_KEY}
+      | \w*[iI]mages\.[^.]+
+      | \w*[iI]mages?\.(?:[^.]+\.)?(?:version|registry|repository|name)
+    )""",
+    re.VERBOSE,
+)
+"""Matches the dotted path of an image or its tag, such as `images.api` or `image.version`."""
+_BLOCK_ENTRY = re.compile(r"""([ -]*)["']?([\w-]+)["']?:(?= |$)""")
 _IMAGE_VALUE = re.compile(rf"""(\b(?:{IMAGE_KEY})["']?:)[ \t]+(?:\{{\{{.*?\}}\}}|[^\s,])+""")
 _COMMENT = re.compile(r"(?<!\S)#.*")
 _REMEDY = "If you deploy with these values, list the file under `charts` in .qoslint.yaml"
@@ -58,6 +71,21 @@ def _is_read(file: str, state: ProjectState) -> bool:
             read += target.inputs
         if file in read or file in target.parameter_files:
             return True
+    return _is_read_by_chart(file, state)
+
+
+def _is_read_by_chart(file: str, state: ProjectState) -> bool:
+    """Return whether the chart that contains a file asks `.Files` for it."""
+    chart = find_enclosing(file, state.discovery.plan.layout.charts)
+    if chart is None:
+        return False
+    checkout = Checkout(state.loader.tree)
+    with suppress(CopyLimitError):
+        if file in checkout.list_named_inputs(ChartSpec(chart, "", "", "")):
+            # A computed path can be any file, so the chart must have the name, or a glob for it.
+            suffix = "".join(PurePosixPath(file).suffixes[-2:])
+            texts = (state.read_text(path) or "" for path in checkout.list_chart_files(chart))
+            return any(suffix in _COMMENT.sub("", text) for text in texts)
     return False
 
 
@@ -66,10 +94,23 @@ def _list_content(text: str) -> set[object]:
     content: set[object] = set()
     for document in parse_documents(Source("", "", text)):
         if not isinstance(document, Document):
-            lines = (_IMAGE_VALUE.sub(r"\1", _COMMENT.sub("", item)) for item in split_lines(text))
-            return set(enumerate(filter(None, map(str.rstrip, lines))))
+            return set(enumerate(filter(None, _iter_lines_without_images(text))))
         for path, value in walk_fields(document.data):
             is_leaf = not (value and isinstance(value, dict | list))
-            if is_leaf and not _IMAGE_KEY.fullmatch(str(path[-1])):
+            if is_leaf and not _IMAGE_FIELD.fullmatch(".".join(map(str, path))):
                 content.add((path, repr(value)))
     return content
+
+
+def _iter_lines_without_images(text: str) -> Iterator[str]:
+    keys: dict[int, str] = {}  # The path of the current line, by indentation.
+    for line in split_lines(text):
+        content = _COMMENT.sub("", line).rstrip()
+        if entry := _BLOCK_ENTRY.match(content):
+            indent = len(entry[1])
+            keys = {column: key for column, key in keys.items() if column < indent}
+            keys[indent] = entry[2]
+            is_flow_mapping = ": " in content[entry.end() :]
+            if _IMAGE_FIELD.fullmatch(".".join(keys.values())) and not is_flow_mapping:
+                content = entry[0]
+        yield _IMAGE_VALUE.sub(r"\1", content)

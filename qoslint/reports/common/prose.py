@@ -146,7 +146,9 @@ def label_places(variants: Variants) -> tuple[str, dict[str, str]]:
     return "CLUSTER" if has_clusters else "ENVIRONMENT", labels
 
 
-def describe_uncompared(at_head: Sequence[str], only_at_base: Sequence[str]) -> Iterator[str]:
+def describe_uncompared(
+    at_head: Sequence[str], only_at_base: Sequence[str], unlisted: Sequence[str]
+) -> Iterator[str]:
     """Say which changed charts, overlays and files are not compared, and at which revision."""
     for names, time in ((at_head, "after"), (only_at_base, "before")):
         if names:
@@ -156,6 +158,11 @@ def describe_uncompared(at_head: Sequence[str], only_at_base: Sequence[str]) -> 
                 f"qoslint could not render or read {pronoun} {time} this change, "
                 "so the effect on the pods is unknown."
             )
+    if unlisted:
+        yield (
+            f"Not deployed: {join_truncated(unlisted, limit=_MAX_NAMES)}. "
+            f"No kustomization lists {'them' if len(unlisted) > 1 else 'it'}."
+        )
 
 
 def format_clusters(names: Iterable[str], is_variant: bool) -> str:

@@ -12,6 +12,7 @@ JOB = "job: {image: 'build:1', resources: {requests: {memory: 4Gi}}}\n"
 GENERATOR = "configMapGenerator: [{name: jobs, files: [job.yaml]}]\n"
 JOBS = {"ci/kustomization.yaml": GENERATOR, "ci/job.yaml": JOB}
 TEMPLATE = "chart/values.template.yaml"
+IF = "{{ if .A }}\na: 1\n{{ end }}\n"
 POD = format_pod("api", requests="memory: {{ .Values.mem }}", limits="memory: 2Gi")
 CHART = chart(POD) | {"chart/values.yaml": "mem: 1Gi\n"}
 
@@ -67,6 +68,12 @@ def test_an_edited_variable_in_a_config_map(history):
         ("image: {tag: v1}\n", "image: {tag: v2}\n", 0),
         ("{{ if .A }}\nmem: 1Gi\n{{ end }}\n", "{{ if .A }}\nmem: 4Gi\n{{ end }}\n", 1),
         ("{{ if .A }}\ntag: v1\n{{ end }}\n", "{{ if .A }}\ntag: v2 # New.\n{{ end }}\n", 0),
+        ("images: {api: repo/api:v1}\n", "images: {api: repo/api:v2}\n", 0),
+        ("image: {version: v1}\n", "image: {version: v2}\n", 0),
+        ("image: {memory: 1Gi}\n", "image: {memory: 2Gi}\n", 1),
+        ("images: {api: {memory: 1Gi}}\n", "images: {api: {memory: 2Gi}}\n", 1),
+        (IF + "images:\n  api: repo/api:v1\n", IF + "images:\n  api: repo/api:v2\n", 0),
+        (IF + "images:\n  api: a\nmem: 1Gi\n", IF + "images:\n  api: a\nmem: 2Gi\n", 1),
         ("resources: {limits: {cpu: 1}}\n", "resources: {limits: {cpu: 2}}\n", 1),
     ],
 )
@@ -93,6 +100,30 @@ def test_a_values_template_that_is_listed_or_excluded_is_no_gap(history, files):
     files = {name: text.replace("%s", "values.template.yaml") for name, text in files.items()}
     history.commit(CHART | files | {TEMPLATE: "mem: 1Gi\n"})
     assert list_unchecked(history, {TEMPLATE: "mem: 2Gi\n"}) == []
+
+
+@pytest.mark.parametrize(
+    ("read", "count"),
+    [
+        ('.Files.Get "values.template.yaml"', 0),
+        ('.Files.Glob "*.template.yaml"', 0),
+        (".Files.Get .Release.Name", 1),
+    ],
+)
+def test_a_values_template_that_the_chart_reads_is_no_gap(history, read, count):
+    template = "{{ $file := " + read + " }}\n" + POD
+    history.commit(chart(template) | {"chart/values.yaml": "mem: 1Gi\n", TEMPLATE: "mem: 1Gi\n"})
+    assert len(list_unchecked(history, {TEMPLATE: "mem: 2Gi\n"})) == count
+
+
+@pytest.mark.parametrize(
+    "amount", ["{{ default `4Gi` .Mem }}", "{{ if .A }}1Gi{{ else }} 4Gi {{ end }}", "$(max 1 4Gi)"]
+)
+@pytest.mark.parametrize(("old", "new", "count"), [("4Gi", "64Gi", 1), (":1", ":2", 0)])
+def test_an_edited_template_in_a_config_map(history, amount, old, new, count):
+    job = f"job: {{requests: {{memory: '{amount}'}}, image: 'build:1'}}\n"
+    history.commit(JOBS | {"ci/job.yaml": job})
+    assert len(list_unchecked(history, {"ci/job.yaml": job.replace(old, new)})) == count
 
 
 def build_directory(name):
@@ -165,3 +196,57 @@ def test_a_workload_counts_if_gitops_does_not_decide_about_it(history, project):
     history.commit(project)
     history.repository.write(build_directory("web"))
     assert "+1Gi" in get_comment(history)
+
+
+@pytest.mark.parametrize(("project", "listing", "reason"), LISTINGS)
+def test_a_committed_workload_that_is_put_on_the_list_is_only_added(
+    history, project, listing, reason
+):
+    history.commit(project | build_directory("web"))
+    history.repository.write(listing)
+
+    comment, diff = get_comment(history), history.changes()
+    assert "1 changed pod" in comment
+    assert "+1Gi" in comment
+    assert "-1Gi" not in comment
+    assert [item["changeType"] for item in diff["workloads"]] == ["added"]
+    assert diff["unchanged"] == 1
+
+
+@pytest.mark.parametrize(("name", "is_deployed"), [("web", True), ("other", False)])
+def test_a_local_chart_counts_if_its_name_is_pulled_from_a_repository(history, name, is_deployed):
+    release = f"""\
+apiVersion: helm.toolkit.fluxcd.io/v2
+kind: HelmRelease
+metadata: {{name: web, namespace: shop}}
+spec: {{chart: {{spec: {{chart: {name}, sourceRef: {{kind: HelmRepository, name: own}}}}}}}}
+"""
+    metadata = "apiVersion: v2\nname: web\nversion: 1.0.0\n"
+    history.commit(FLUX | {"clusters/prod/web.yaml": release, "web/Chart.yaml": metadata})
+    history.repository.write({"web/templates/a.yaml": sized_pod("web", "1Gi")})
+
+    assert ("+1Gi" in get_comment(history)) == is_deployed
+    assert ("not deployed" not in history.diff()) == is_deployed
+
+
+EXTRA = {"apps/db/b.yaml": sized_pod("extra", "1Gi")}
+
+
+@pytest.mark.parametrize("project", [FLUX, ARGO])
+def test_a_new_file_that_its_kustomization_does_not_list_is_not_deployed(history, project):
+    history.commit(project)
+    history.repository.write(EXTRA)
+
+    for output in (get_comment(history), history.diff()):
+        assert "Not deployed: apps/db/b.yaml. No kustomization lists it." in output
+        assert "compared" not in output
+
+
+@pytest.mark.parametrize("project", [FLUX, ARGO])
+def test_a_file_that_is_taken_off_its_kustomization_is_not_deployed(history, project):
+    history.commit(project | EXTRA | {"apps/db/kustomization.yaml": "resources: [a.yaml, b.yaml]"})
+    history.repository.write(build_directory("db"))
+
+    reason = "No kustomization lists apps/db/b.yaml."
+    assert f"| **not deployed**<br>{reason} |" in get_comment(history)
+    assert f"not deployed: {reason}" in history.diff()

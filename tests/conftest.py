@@ -47,11 +47,14 @@ _SCRUBBED_VARIABLES = (
     *("CI_EXTERNAL_PULL_REQUEST_TARGET_BRANCH_NAME", "CI_MERGE_REQUEST_TARGET_BRANCH_NAME"),
 )
 _CACHE_IDS = itertools.count()
-# Unless these files are named, Git reads them from ~/.config/git.
+# Unless these files are named, Git reads them from ~/.config/git. Maintenance would start another
+# process after each commit.
 _GIT_CONFIG = f"""\
 [core]
 excludesFile = {os.devnull}
 attributesFile = {os.devnull}
+[maintenance]
+auto = false
 [user]
 name = Ada
 email = ada@example.org

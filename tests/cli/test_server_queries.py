@@ -5,6 +5,7 @@ import json
 import pytest
 
 from qoslint.gitops.destinations import normalize_destination
+from qoslint.source.files.urls import iter_credentials
 from tests.cli.test_slipped_passwords import (
     CHART,
     PASSWORD,
@@ -29,7 +30,10 @@ SECRET = build_secret(SERVER)
         ("k8s.example:443/?key=abc", HOST),
         ("k8s.example?access_token=a@b", HOST),
         ("admin:a?b@k8s.example/?apiKey=a@b", HOST),
-        (f"k8s.example/?t={PASSWORD}", HOST),
+        ("k8s.example/?cluster=east;token=abc", "k8s.example/?cluster=east"),
+        ("k8s.example/?token=abc;cluster=east;zone=a", "k8s.example/?cluster=east;zone=a"),
+        ("k8s.example/?cluster=east?token=abc", "k8s.example/?cluster=east"),
+        ("k8s.example/?api-key%3Dabc", HOST),
         (f"k8s.example/?{PASSWORD}==", HOST),
         ("k8s:6443?password=abc", "k8s:6443"),
         ("k8s.example/?sig=abc&cluster=east&pw=abc", "k8s.example/?cluster=east"),
@@ -73,9 +77,43 @@ def test_token_is_neither_printed_nor_cached(repository, files, cluster):
     assert PASSWORD not in str(cold) + read_cache(repository)
 
 
-def test_servers_that_select_different_clusters_stay_apart(repository):
+@pytest.mark.parametrize(
+    "name",
+    [
+        *("token[]", "key%5B%5D", "tokens", "token_v2", "access_token_v2", "secret_id"),
+        *("accessKeyId", "apikey", "APIKey", "accesstoken", "X-Amz-Signature", "sessionid"),
+        *("clusterToken", "cluster_secret", "clusterPassword", "clusterApiKey"),
+    ],
+)
+def test_words_of_a_name_show_a_credential(name):
+    server = f"https://{HOST}/?zone=a;{name}=abc"
+    assert normalize_destination(server) == f"{HOST}/?zone=a"
+    assert list(iter_credentials(server)) == [f"{name}=abc"]
+
+
+@pytest.mark.parametrize(
+    "name", ["clusterKey", "cluster_key", "bypass", "context", "id", "authMode", "secretary"]
+)
+def test_any_other_name_selects_whatever_its_value(name):
+    server = f"{HOST}/?{name}=Prod2EastUS"
+    assert normalize_destination(f"https://{server}") == server
+    assert not list(iter_credentials(server))
+
+
+@pytest.mark.parametrize("server", ["https://ci:%s@k8s.example", "https://k8s.example/?token=%s"])
+def test_last_of_two_entries_that_differ_only_in_a_credential_applies(repository, server):
+    clusters = [{"name": name, "destination": server % name} for name in ("east", "west")]
+    files = {"a.yaml": build_application(server % "east"), "live/pod.yaml": POD}
+    report = repository.write(
+        {**files, ".qoslint.yaml": json.dumps({"clusters": clusters})}
+    ).check()
+    assert [pod.cluster for pod in report.pods] == ["west"]
+
+
+@pytest.mark.parametrize("separator", "&;")
+def test_servers_that_select_different_clusters_stay_apart(repository, separator):
     for name in ("east", "west"):
-        application = build_application(f"{SERVER}&cluster={name}")
+        application = build_application(f"{SERVER}{separator}cluster={name}")
         repository.write({f"{name}.yaml": application.replace("name: web", f"name: {name}")})
     pods = repository.write({"live/pod.yaml": POD}).check().pods
     assert {pod.cluster for pod in pods} == {f"{HOST}/?cluster=east", f"{HOST}/?cluster=west"}

@@ -45,13 +45,20 @@ _PRIVATE_PARAMETER = re.compile(
 _SCHEME = re.compile(r"\A\w+://")
 _HOST_AND_PATH = re.compile(r"(?:\w+://)?[\w-]++(?>(?:\.[\w-]++)+)(?::\d++)?/")
 _HOST_BEFORE_QUERY = re.compile(r"(?:^|//|@)[\w-]++(?>(?:\.[\w-]++)+)(?::\d++)?(?:/[^?@]*+)?(?=\?)")
-_QUERY = re.compile(r"""(?<=[\w/])\?([^\s"']+)""")
-_CREDENTIAL_NAME = re.compile(
-    r"""(?:token|key|secret|pass(?:word|wd|phrase|code)?|pwd?|auth(?:orization)?|cred(?:ential)?s?
-        |sig(?:nature)?|jwt|bearer|session(?:_?id)?)=
+_QUERY = re.compile(r"""(?<=[\w/])\?[^\s"']+""")
+_PARAMETER_START = re.compile(r"(?=[&;]|\?[\w-]++=)")
+_NAME_WORD = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
+_SECRET_WORD = re.compile(
+    r"""(?: token|secret|pass(?:word|wd|phrase|code)|credential|signature   # also `accesstoken`
+          | (?:api|app|access|auth|private|secret)\ ?key
+          | \b(?:pwd?|jwt|bearer|authorization)
+        )(?:s|id|v)?\b
     """,
-    re.VERBOSE | re.IGNORECASE,
+    re.VERBOSE,
 )
+"""Matches the words of a name that make it a credential, whatever its other words are."""
+_AMBIGUOUS_END = re.compile(r"\b(?:key|pass|o?auth|cred|sig|j?session)s?(?: ?id| v)*$")
+"""Matches the words of `subscriptionKey` or `key_v2`, but not those of `authMode` or `bypass`."""
 _RANDOM_WORD = re.compile(
     r"(?<![A-Za-z\d])(?=[A-Z\d]*+[a-z])(?=[a-z\d]*+[A-Z])(?=[A-Za-z]*+\d++[A-Za-z])[A-Za-z\d]{10}"
 )
@@ -125,18 +132,25 @@ def strip_query_credentials(server: str) -> str:
     start = server.find("?", host.end() if host else server.rfind("@") + 1)
     if start < 0:
         return server
-    address, parameters = server[:start], server[start + 1 :].split("&")
-    kept = [parameter for parameter in parameters if not _is_credential(parameter)]
-    return f"{address}?{'&'.join(kept)}" if kept else address
+    address, parameters = server[:start], _PARAMETER_START.split(server[start:])
+    kept = "".join(parameter for parameter in parameters if not _is_credential(parameter[1:]))
+    return f"{address}?{kept[1:]}" if kept else address
 
 
 def _is_credential(parameter: str) -> bool:
-    if _CREDENTIAL_NAME.search(parameter):
+    name, separator, value = re.sub("%3[Dd]", "=", parameter).partition("=")
+    if separator and _is_credential_name(name):
         return True
-    name, separator, value = parameter.partition("=")
-    if not (separator and value.strip("=")):  # A token can stand alone, and end with `=`.
-        name, value = "", parameter
-    return "cluster" not in name.lower() and _RANDOM_WORD.search(value) is not None
+    is_alone = not value.strip("=")  # A token can lack a name, and end with `=`.
+    return is_alone and _RANDOM_WORD.search(name) is not None
+
+
+def _is_credential_name(name: str) -> bool:
+    words = [word.lower() for word in _NAME_WORD.findall(re.sub("%..", " ", name))]
+    phrase = " ".join(words)
+    if _SECRET_WORD.search(phrase):
+        return True
+    return "cluster" not in words and _AMBIGUOUS_END.search(phrase) is not None
 
 
 def strip_server_credentials(server: str) -> str:
@@ -147,7 +161,8 @@ def strip_server_credentials(server: str) -> str:
 def iter_credentials(text: str) -> Iterator[str]:
     """Yield the login of each URL in a text, with its `@`, and each credential of its query."""
     for query in _QUERY.findall(text):
-        yield from filter(_is_credential, query.split("&"))
+        parameters = (parameter[1:] for parameter in _PARAMETER_START.split(query))
+        yield from filter(_is_credential, parameters)
     if "@" in text:
         for start, end in iter_private_ranges(text):
             if text.startswith("@", end):

@@ -91,3 +91,10 @@ def test_flux_agrees(ignore_file):
         ignore_file.write_bytes(content)
         build = subprocess.run(command, capture_output=True, env=environment, check=False)
         assert (build.returncode == 0) is (content in WORKING.values())
+
+
+def test_note_blames_only_the_line_that_is_appended_in_utf_16(qoslint, ignore_file):
+    ignore_file.write_bytes(f"{NOTES}\n".encode() + "*.md\r\n".encode("utf-16-le"))
+    result = qoslint("check")
+    assert result.returncode == 0
+    assert "UTF-16, and Flux matches no pattern in that text" in " ".join(result.stdout.split())

@@ -83,7 +83,7 @@ def describe_wrong_encoding(text: str) -> str:
     The file is the subject of the result, as in ".sourceignore starts with ...".
     """
     if "\0" in text:
-        return "is in an encoding such as UTF-16, so Flux matches none of its patterns"
+        return "has text in an encoding such as UTF-16, and Flux matches no pattern in that text"
     meant = text.removeprefix(_BOM)
     if meant != text and has_patterns(meant.partition("\n")[0]):
         return "starts with a byte order mark, so Flux does not match its first pattern"

@@ -35,7 +35,11 @@ def test_facts_hide_labels_and_annotations(repository, qoslint):
 
 
 @pytest.mark.parametrize(
-    "value", ["", "0.5", "134217728Ki", "true", "True", "istio-proxy", "v1.2.3", "RuntimeDefault"]
+    "value",
+    [
+        *("", "0.5", "134217728Ki", "true", "True", "istio-proxy", "v1.2.3", "RuntimeDefault"),
+        *("oauth2-proxy", "k8s.example", "m6i.2xlarge", "gpu-a100", "TCP"),
+    ],
 )
 def test_annotation_with_an_amount_or_a_name_is_shown_unless_its_key_is_private(value):
     shown = mask_annotations({"a.example/b": value, "a.example/api-Token": value})
@@ -44,7 +48,11 @@ def test_annotation_with_an_amount_or_a_name_is_shown_unless_its_key_is_private(
 
 @pytest.mark.parametrize(
     "value",
-    [PASSWORD, f"tkn-{PASSWORD}", "admin:hunter2", "two words", "https://a.example/b", "9f" * 16],
+    [
+        *(PASSWORD, f"tkn-{PASSWORD}", "admin:hunter2", "two words", "https://a.example/b"),
+        *("9f" * 16, "0123456789abcdef01234567", "550e8400-e29b-41d4-a716-446655440000"),
+        *("sk_live_madeup1234567890abcd", "xoxb-1234567890-madeupabcdef", "12" * 10, "QZ" * 10),
+    ],
 )
 def test_other_annotation_is_hidden(value):
     assert mask_annotations({"a.example/name": value}) == {"a.example/name": "***"}
@@ -134,3 +142,52 @@ def test_preview_masks_a_comment_that_it_needs(repository, qoslint, separator):
 )
 def test_comments_are_masked_in_place(text, masked):
     assert mask_for_diff("templates/a.yaml", text, "# own") == masked
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "cpu: .5\n  %s\n",
+        '"cpu": 100m\n\n  %s\nmemory: 1Gi\n',
+        "cpu: &small 100 m\n  1\n  %s\n",
+        'cpu: "100m\n  %s\n',
+        "cpu:\n  100m\n  %s\n",
+        "cpu:\n  100m\n    %s\n",
+        "cpu: {{ .Values.cpu }}\n  %s\n",
+        "cpu: 1\n{{- if .Values.a }}\n  %s\n{{- end }}\n",
+        "requests: {memory: 300m, cpu: 100m\n  %s}\n",
+        "requests: {\n  cpu: 100m\n  %s, memory: 300m\n}\n",
+    ],
+)
+@pytest.mark.parametrize("words", [PASSWORD, f"pw:{PASSWORD}", f"a,{PASSWORD} b"])
+def test_joined_words_are_masked_in_place(text, words):
+    assert mask_for_diff("templates/a.yaml", text % words) == text % ("*" * len(words))
+
+
+def test_item_is_joined_only_if_it_is_indented_under_the_quantity():
+    text = "- cpu: 1\n    %s\n- other\n"
+    assert mask_for_diff("templates/a.yaml", text % "- old") == text % "*****"
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "memory: 300m\n  {{- end }}\nlimits: {}\n",
+        'memory: 300m\n  {{- include "a" (dict\n    "b" .) }}\n',
+        "memory:\n{{- if .a }}\n  300m\n{{- else }}\n  1Gi\n{{- end }}\n",
+        "requests: {\n  cpu: 1\n  , memory: 300m\n  }\n",
+        '[{\n  "cpu": 1\n}, {\n  "cpu": 2\n}]\n',
+        "memory: 300m\n<<: {a: b, c: d}\ncpu: 1\n---\n",
+        "ports:\n- port: 80\n- {port: 81, name: web}\n",
+    ],
+)
+def test_line_that_is_not_joined_stays(text):
+    assert mask_for_diff("templates/a.yaml", text) == text
+
+
+@pytest.mark.parametrize(
+    ("file", "end"), [("pod.yaml", ""), ("pod.yaml", "*/}}"), ("templates/pod.yaml", "")]
+)
+def test_text_that_opens_no_comment_masks_no_other_line(file, end):
+    text = f"apiVersion: v1\nworkingDir: /data/{{{{/*\nmemory: 300m\nsubPath: a{end}\n"
+    assert mask_for_diff(file, text) == text

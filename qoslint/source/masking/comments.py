@@ -10,7 +10,7 @@ The line may not parse, so its comments are found without a parser.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Sequence
 
 from qoslint.source.masking.values import ACTION, Range, mask_values, subtract_ranges
 
@@ -48,10 +48,13 @@ def hide_comments(line: str, kept: int | None, *, keeps_actions: bool) -> str:
     return mask_values(line, hidden)
 
 
-def find_comments(lines: Iterable[str], public: str) -> Iterator[list[Range]]:
+def find_comments(lines: Sequence[str], public: str, *, is_template: bool) -> Iterator[list[Range]]:
     """Yield the text of the comments on each line of a file, except for the comment `public`."""
-    is_open = False  # The comment of a template can have several lines.
-    for line in lines:
+    # The comment of a template can have several lines, provided that a later line ends it.
+    ends = (number for number, line in enumerate(lines) if _TEMPLATE_COMMENT_END in line)
+    last_end = max(ends, default=0) if is_template else 0
+    is_open = False
+    for number, line in enumerate(lines):
         offset = 0
         if is_open:
             offset = len(line.partition(_TEMPLATE_COMMENT_END)[0])
@@ -60,7 +63,7 @@ def find_comments(lines: Iterable[str], public: str) -> Iterator[list[Range]]:
         for token in _TOKEN.finditer(line, offset):
             if token["template"] is not None:
                 hidden.append(token.span("template"))
-                is_open = token.end("template") == len(line)
+                is_open = token.end("template") == len(line) and number < last_end
             elif token["yaml"]:
                 if line[token.start() :] != public:
                     hidden.append((len(line) - len(line[token.end() :].lstrip()), len(line)))

@@ -35,9 +35,16 @@ from qoslint.source.masking.values import (
 _LABEL_MAPS = ("labels", "matchLabels", "nodeSelector")
 _JOINED_NAME = re.compile(r"(?:(?:[A-Z]++|[a-z\d]{1,24}+)(?:[._+-]++|$))+")
 """A name that may be too long for a label, or has a version such as `1.2.3+a1`."""
-_CAPITALIZED_WORDS = re.compile(r"(?:[A-Z][a-z]{2,}+)+")
-"""A name such as `RuntimeDefault`, or `True`."""
-_QUANTITY = re.compile(r"\d++(?:\.\d++)?(?:[KMGTPE]i|[numkMGTPE])?")
+_NAME_PART = re.compile(
+    r"""[a-z]{0,16}(?:\d{1,5}[a-z]?)?                 # proxy, v1, k8s
+      | \d{1,2}[a-z]{1,6}                             # 2xlarge
+      | [A-Z]{1,16}
+      | (?:[A-Z][a-z]{2,15}+)+                        # RuntimeDefault, True
+    """,
+    re.VERBOSE,
+)
+"""A word of a name. A token has a longer word or number, or alternates letters and digits."""
+_QUANTITY = re.compile(r"\d{1,13}(?:\.\d{1,9})?(?:[KMGTPE]i|[numkMGTPE])?")
 
 
 def mask_label(key: str, value: str) -> str:
@@ -68,8 +75,9 @@ def mask_annotations(annotations: Mapping[str, str]) -> dict[str, str]:
 def _is_public_annotation(key: str, value: str) -> bool:
     if is_password_key(key):
         return False
-    shapes = _QUANTITY, _JOINED_NAME, _CAPITALIZED_WORDS
-    return is_amount(value) or any(shape.fullmatch(value) for shape in shapes)
+    if is_amount(value) or _QUANTITY.fullmatch(value):
+        return True
+    return all(map(_NAME_PART.fullmatch, re.split("[._+-]", value)))
 
 
 def _hide_entries(

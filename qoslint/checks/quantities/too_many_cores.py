@@ -12,8 +12,6 @@ from qoslint.plugin import MEMORY, OBJECT, FieldPart, FieldPath, Problem, Quanti
 
 _PER_CONTAINER_FIELDS = frozenset({"requests", "limits", "default", "defaultRequest", "min"})
 """Fields that size one container. A quota or `max` of 1,000 cores is plausible."""
-_QUOTA_KEY = re.compile(r"quotas?[-_]?(?:config|hard|limits|resources|settings|spec)?$", re.I)
-"""Matches `resourceQuota` and `quotaSpec`, but not a component such as `quotaExporter`."""
 _CONTAINER_KEY = re.compile(r"container|limit[-_]?range", re.I)
 _MIN_QUOTA_BYTES_PER_CORE = 64 * 10**6
 
@@ -30,8 +28,7 @@ def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[P
         if declared.kind is None and _is_quota(declared, authored.path, quantity):
             continue
         is_binary = str(authored.value).strip().endswith("i")  # QOS708 covers `Mi`.
-        # A whole accelerator node has a gigabyte per core.
-        if not is_binary and not _has_memory_to_match(declared, authored.path, quantity, 10**9):
+        if not is_binary and not _has_memory_to_match(declared, authored.path, quantity):
             yield Problem(
                 declared.ref(*authored.path, part=FieldPart.VALUE),
                 f"{authored.field} of {OBJECT} is {authored.value}, which "
@@ -43,7 +40,7 @@ def check_declared(declared: DeclaredObject, options: RuleOptions) -> Iterator[P
 def _is_quota(declared: DeclaredObject, path: FieldPath, cores: Quantity) -> bool:
     """Return whether an amount is under a key that names a quota, and sizes no container."""
     block = path[:-2]
-    depths = [depth for depth, key in enumerate(block) if _QUOTA_KEY.search(str(key))]
+    depths = [depth for depth, key in enumerate(block) if "quota" in str(key).lower()]
     if not depths:
         return False
     for depth in range(depths[-1], len(block)):
@@ -52,16 +49,16 @@ def _is_quota(declared: DeclaredObject, path: FieldPath, cores: Quantity) -> boo
     if block[-1] != "resources":
         return True
     # A service can be named `quota` too. Its memory is then far too little for so many cores.
-    if _find_memory(declared, path) is None:
-        return any("resource" in str(block[depth]).lower() for depth in depths)
-    return _has_memory_to_match(declared, path, cores, _MIN_QUOTA_BYTES_PER_CORE)
-
-
-def _has_memory_to_match(
-    declared: DeclaredObject, path: FieldPath, cores: Quantity, bytes_per_core: int
-) -> bool:
     memory = _find_memory(declared, path)
-    return memory is not None and memory.value() >= cores.value() * bytes_per_core
+    for section in ("limits", "requests"):
+        memory = memory or _find_memory(declared, (*block, section, path[-1]))
+    return memory is None or memory.value() >= cores.value() * _MIN_QUOTA_BYTES_PER_CORE
+
+
+def _has_memory_to_match(declared: DeclaredObject, path: FieldPath, cores: Quantity) -> bool:
+    """Return whether the same list has a gigabyte per core, as for a whole accelerator node."""
+    memory = _find_memory(declared, path)
+    return memory is not None and memory.value() >= cores.value() * 10**9
 
 
 def _find_memory(declared: DeclaredObject, cpu: FieldPath) -> Quantity | None:

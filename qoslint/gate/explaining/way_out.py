@@ -51,7 +51,7 @@ def _may_be_accepted(group: Sequence[Violation], head: ProjectState) -> bool:
         return False
     if group[0].full_nodes and len(head.all_clusters) > 1:
         return False  # On a shared line, it would also accept the full nodes of other clusters.
-    if group[0].exceeded_quota and any(_reaches_other_clusters(item, head) for item in group):
+    if group[0].exceeded_quota and any(_reaches_other_quotas(item, head) for item in group):
         return False
     errors = (item for item in group if item.severity is Severity.ERROR)
     return any(
@@ -60,24 +60,21 @@ def _may_be_accepted(group: Sequence[Violation], head: ProjectState) -> bool:
     )
 
 
-def _reaches_other_clusters(violation: Violation, head: ProjectState) -> bool:
-    """Return whether the suppression of a violation may apply in another cluster or environment.
+def _reaches_other_quotas(violation: Violation, head: ProjectState) -> bool:
+    """Return whether a suppression may apply to the quota of another target or cluster.
 
-    The plan answers that, because a change does not load the clusters that it leaves alone.
+    The plan answers that, because a change does not load the targets that it leaves alone.
     """
-    router, plan = head.selector.router, head.discovery.plan
-    file = violation.location.file
-    readers = [part for part in plan.parts if _reads_file(part, file)]
-    # An entry of `rules.exceptions` is not tied to a file.
-    if not readers or not _find_comment_place(violation.location, head):
-        readers = list(plan.parts)
-    routes = {part.route for part in readers}
-    common = {i for i in routes if router.is_standalone(i) and not plan.graph.variants.find(i)}
-    if common:  # What has no environment is a part of each environment.
-        routes.update(part.route for part in plan.parts if router.is_standalone(part.route))
-    names = {name for route in routes for name in router.find_names(route)}
-    names -= {router.name_variant(""), violation.affected.cluster}
-    return bool(names)
+    router, parts = head.selector.router, head.discovery.plan.parts
+    readers = (part for part in parts if _reads_file(part, violation.location.file))
+    builds = [name for part in readers for name in router.find_names(part.route)]
+    if len(builds) > 1:
+        return True
+    if builds == [violation.affected.cluster] and _find_comment_place(violation.location, head):
+        return False
+    # A quota without an environment applies in each, and so does an entry of `rules.exceptions`.
+    names = {name for part in parts for name in router.find_names(part.route)}
+    return bool(names - {router.name_variant(""), violation.affected.cluster})
 
 
 def _reads_file(part: Part, file: str) -> bool:

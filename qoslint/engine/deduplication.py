@@ -298,6 +298,7 @@ def pick_primary(items: Sequence[Violation]) -> Violation:
         key=lambda item: (
             -item.severity,
             *_location_sort_key(item.location),
+            item.rule.check.kind.has_overriding_help and not item.help,
             rank_environment(item.affected.cluster),
         ),
     )

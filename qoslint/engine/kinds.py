@@ -65,6 +65,8 @@ class CheckKind:
     requires: Input | None = None
     filter: Filter = Filter.CLUSTER
     is_suppressible: bool = True
+    has_overriding_help: bool = False
+    """Whether one cluster's help warns against the usual advice, and so wins on a shared line."""
     has_distinct_causes: bool = False
     """Whether different messages at one line stay separate findings, even across clusters."""
     is_about_failures: bool = False
@@ -138,6 +140,7 @@ CHECK_KINDS = (
         Extent.CLUSTER,
         _has_nodes,
         needs=Fact.CLASS,
+        has_overriding_help=True,
     ),
     CheckKind("check_declared", "DeclaredObject", subjects.collect_declared_objects),
     CheckKind("check_context", "EvaluatedCluster", subjects.collect_clusters),

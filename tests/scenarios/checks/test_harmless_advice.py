@@ -20,10 +20,13 @@ TYPO = "{requests: {cpu: 400, memory: 256Mi}, limits: {cpu: 400, memory: 256Mi}}
         (f"quota: {{resources: {QUOTA}}}", False),
         ("resourceQuota: {resources: {limits: {cpu: 400}}}", False),
         (f"quota: {{resources: {TYPO}}}", True),
-        ("quota: {resources: {limits: {cpu: 400}}}", True),
+        ("quota: {resources: {limits: {cpu: 400}}}", False),
+        (f"quotaDefaults: {QUOTA}", False),
+        (f"quotaPerNamespace: {{shop: {QUOTA}}}", False),
+        ("quota: {resources: {limits: {cpu: 400}, requests: {memory: 64Mi}}}", True),
         (f"quota: {{image: quota, resources: {QUOTA}}}", True),
         (f"quotas: {{limitRange: {TYPO}}}", True),
-        (f"quotaExporter: {{resources: {QUOTA}}}", True),
+        (f"quotaExporter: {{resources: {TYPO}}}", True),
     ],
 )
 def test_a_quota_in_values_lacks_no_suffix(repository, values, is_reported):
@@ -123,3 +126,21 @@ def test_a_critical_pod_on_other_nodes_keeps_its_advice(repository):
         | declare_nodes(*profiles)
     )
     assert ["no room" in text for text in list_advice(repository)] == [True, True, True, False]
+
+
+def test_missing_room_in_one_cluster_wins_on_a_shared_line(repository):
+    def declare_clusters(edge_cpu):
+        sizes = {"prod": 8, "edge": edge_cpu}
+        entries = (
+            f"{{name: {name}, paths: [.], nodes: [{profile(cpu)}]}}" for name, cpu in sizes.items()
+        )
+        return {".qoslint.yaml": f"clusters: [{', '.join(entries)}]"}
+
+    pods = critical_pods("a", "b", "c")
+    repository.write(pods | declare_clusters(2))
+    assert ["no room" in text for text in list_advice(repository)] == [True] * 3
+
+    repository.write(declare_clusters(8))
+    assert list_advice(repository) == [""] * 3
+    repository.write({name: text.replace(f"{SMALL}, ", "") for name, text in pods.items()})
+    assert not {"QOS307", "QOS815"} & {finding.rule for finding in repository.check().findings}

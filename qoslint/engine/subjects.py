@@ -360,12 +360,17 @@ def collect_unread_values(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield each resource setting in Helm values that has no effect."""
     values = list(run.unread_values)
     if any(value.unread.nulls or value.unread.limit_nulls for value in values):
-        from qoslint.analysis.rejected_nulls import drop_rejected_nulls  # Few runs need it.
+        from qoslint.analysis.harmful_nulls import drop_harmful_nulls  # Few runs need it.
 
-        values = list(drop_rejected_nulls(values, run.whole_clusters))
+        values = list(drop_harmful_nulls(values, run.whole_clusters))
+    checked = {item.cluster.name for item in run.whole_clusters}
     for value in values:
         affected = _list_in_clusters(run, value.target, f"release {value.release}")
-        yield CheckSubject(value, affected, value.location)
+        others = run.router.find_names(value.target.route) - checked
+        if any(map(run.router.find_spec, others)):
+            yield CheckSubject(replace(value, has_unchecked_readers=True), affected, value.location)
+        else:
+            yield CheckSubject(value, affected, value.location)
 
 
 def collect_unmatched_patches(run: CheckInput) -> Iterator[CheckSubject]:

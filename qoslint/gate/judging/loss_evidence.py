@@ -28,7 +28,7 @@ from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import Location, LossKind, LostValues, Severity
 from qoslint.core.results.verdicts import History, Loss
 from qoslint.core.span import FieldPath, format_field_path, get_line_span, split_lines
-from qoslint.core.text import join_with_or
+from qoslint.core.text import join_truncated, join_with_or
 from qoslint.diff.messages import describe_amounts, describe_key_move, describe_replacements
 from qoslint.diff.records import ChangedSetting, KeyMove, LostSettings
 from qoslint.engine.kinds import Input
@@ -343,6 +343,12 @@ def _iter_former_keys(key: FieldPath, move: KeyMove) -> Iterator[FieldPath]:
 
 def _suggest_read_key(violation: Violation) -> str:
     """Return the help for a Helm value whose former key has no effect either."""
+    if violation.unrelated_keys:
+        keys = join_truncated(f"`{format_field_path(key)}`" for key in violation.unrelated_keys)
+        return (
+            f"No template reads the former key either. The chart reads {keys}. Move the values "
+            "to the key that is for the same container. If none is, edit a template to read them."
+        )
     if not violation.suggested_keys:
         return violation.help
     keys = join_with_or(f"`{format_field_path(key)}`" for key in violation.suggested_keys)

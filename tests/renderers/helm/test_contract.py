@@ -14,7 +14,7 @@ from qoslint.remote.semver import is_version_in_range
 from qoslint.renderers.helm import strvals
 from qoslint.renderers.helm.charts import load_chart
 from qoslint.renderers.helm.preparation import prepare_chart
-from qoslint.renderers.helm.rendering import drop_unread_documents, render_charts
+from qoslint.renderers.helm.rendering import adapt_to_renderer, render_charts
 from qoslint.renderers.helm.sourcemap.locations import trace_charts
 from qoslint.renderers.helm.sourcemap.sentinel_renders import RenderedRelease
 from qoslint.renderers.parsing import get_resource_id
@@ -122,7 +122,7 @@ def test_documents_of_a_values_file_are_read_as_the_binary_reads_them(tmp_path, 
     expected = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
 
     spec = ChartSpec("web", "r", "n", "1.36", layers=(ValuesLayer("prod.yaml", text),))
-    spec, notices = drop_unread_documents(spec, binary)
+    spec, notices = adapt_to_renderer(spec, binary)
     [rendered] = render_charts(tmp_path, [spec], binary)
 
     values = load_yaml(rendered.templates[0].text)

@@ -11,6 +11,7 @@ pytestmark = pytest.mark.slow
 DEFAULTS = "server: {resources: {requests: {memory: 1Gi}, limits: {memory: 2Gi}}}\n"
 PROD = "web/values-prod.yaml"
 EMPTY = "server: {resources: {limits: {}}}"
+TWIN = POD.replace("{{ .Chart.Name }}", "twin")
 LIMIT = "(.Values.server.resources.limits).memory"
 
 
@@ -145,3 +146,51 @@ def test_an_ignored_null_hides_no_misplaced_value(repository):
     values = {"db": NULL["db"] | {"resources": {"requests": {"cpu": "1"}}}}
     advice, _ = check(repository, WRAPPER | build_release() | {PROD: json.dumps(values)})
     assert len(advice) == 2
+
+
+def test_helm_3_applies_a_null_in_values_files(repository, each_renderer, request):
+    is_applied = request.node.callspec.params["each_renderer"] == "helm-3"
+    advice, _ = check(repository, WRAPPER | build_release() | {PROD: json.dumps(NULL)})
+    assert bool(advice) is not is_applied
+    assert find_limit(repository) == (None if is_applied else "2Gi")
+
+
+def test_an_ignored_null_is_not_moved_to_where_it_gets_the_pod_rejected(repository):
+    quota = add_context("ResourceQuota", "{hard: {limits.memory: 8Gi}}")
+    files = WRAPPER | {"web/templates/context.yaml": quota["web/templates/context.yaml"]}
+    [advice], errors = check(repository, files | build_release() | {PROD: json.dumps(NULL)})
+    assert "would reject Pod" in advice
+    assert "spec.values" not in advice
+    assert errors == []
+    assert check(repository, build_release(NULL))[1] == ["QOS802"]
+    limit = json.dumps(NULL).replace("null", '{"memory": "3Gi"}')
+    assert check(repository, build_release() | {PROD: limit}) == ([], [])
+
+
+@pytest.mark.parametrize(
+    ("kind", "spec", "section", "reason"),
+    [
+        (
+            "LimitRange",
+            "{limits: [{type: Container, default: {memory: 1Gi}}]}",
+            "limits",
+            "to a default of 1Gi",
+        ),
+        ("ResourceQuota", "{hard: {requests.memory: 3Gi}}", "requests", "would need 4Gi"),
+    ],
+)
+def test_a_null_that_harms_an_admitted_pod_is_not_advised(repository, kind, spec, section, reason):
+    files = add_context(kind, spec) | {"web/templates/twin.yaml": TWIN}
+    empty = EMPTY.replace("limits", section)
+    [advice], _ = check(repository, files | {PROD: empty})
+    assert reason in advice
+    assert "write `null`" not in advice
+    assert check(repository, {PROD: empty.replace("{}", "{memory: 1280Mi}")}) == ([], [])
+
+
+def test_a_null_is_advised_if_a_limit_range_raises_the_limit(repository):
+    files = add_context("LimitRange", "{limits: [{type: Container, default: {memory: 4Gi}}]}")
+    [advice], _ = check(repository, files | {PROD: EMPTY})
+    assert "write `null`" in advice
+    assert check(repository, {PROD: EMPTY.replace("{}", "null")}) == ([], [])
+    assert find_limit(repository) == "4Gi"

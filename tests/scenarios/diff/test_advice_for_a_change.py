@@ -39,6 +39,17 @@ def test_a_block_is_not_sent_back_to_a_key_that_nothing_reads(history, former):
     assert has_request(history)
 
 
+def test_a_move_between_dead_keys_names_all_that_the_chart_reads(history):
+    files = CHART | {
+        "web/values.yaml": "server: {resources: {}}\nworker: {enabled: true, resources: {}}"
+    }
+    history.commit(files | {PROD: "wrker:\n" + BLOCK}).commit({PROD: "config:\n" + BLOCK})
+    assert "The chart reads `server.resources` and `worker.resources`" in find_help(history)
+    history.commit({PROD: "worker:\n" + BLOCK})
+    assert list_errors(history, "--since=HEAD~2") == []
+    assert has_request(history)
+
+
 def test_a_block_is_not_sent_back_to_a_key_that_the_chart_has_renamed(history):
     history.commit(
         chart(template=POD.replace("server", "old"), values="") | {PROD: "old:\n" + BLOCK}
@@ -87,6 +98,23 @@ def test_a_flat_key_that_sets_only_the_limit_is_not_named_for_a_request(history)
     assert "edit the template web/templates/pod.yaml" in find_help(history)
 
 
+@pytest.mark.parametrize(
+    ("printed", "defaults"),
+    [
+        ("{{ .Values.redis.resources.memory }}", "redis: {resources: {memory: 4Gi}}"),
+        ("{{ .Values.resources.memory }}Gi", "resources: {memory: 4}"),
+    ],
+    ids=["another component", "appended unit"],
+)
+def test_a_flat_key_that_does_not_fit_is_not_named(history, printed, defaults):
+    template = FLAT.replace("RESOURCES", f"{{requests: {{memory: {printed} }} }}")
+    history.commit(chart(template=template, values=defaults) | {PROD: "a: 1"})
+    history.commit({PROD: "resources: {requests: {memory: 2Gi}}"})
+    advice = find_help(history)
+    assert "resources.memory" not in advice
+    assert "To apply it, edit" in advice
+
+
 QUOTA = beside("ResourceQuota", "{hard: {requests.memory: 2Gi}}")
 WEB = {"base/web.yaml": app("{requests: {memory: 1Gi}}")}
 GROWN = "\nreplicas: [{name: web, count: 3}]"
@@ -120,3 +148,39 @@ def test_a_quota_is_suppressed_only_for_its_own_environment(history, place, over
     if is_offered:
         follow_way_out(history, result.stdout)
         assert list_errors(history, "--since=HEAD~2") == []
+
+
+def is_suppression_offered(history):
+    text = history.run("check", "--since=HEAD~1").stdout
+    assert "error QOS803" in text
+    if "If this is deliberate" not in text:
+        return False
+    follow_way_out(history, text)
+    assert list_errors(history, "--since=HEAD~2") == []
+    return True
+
+
+@pytest.mark.parametrize("environment", ["staging", "prod"])
+def test_a_quota_is_not_suppressed_for_defaults_that_are_production(history, environment):
+    replicas = "\nspec:\n  replicas: {{ .Values.count }}\n"
+    template = WEB["base/web.yaml"].replace("\nspec:\n", replicas) + QUOTA
+    values = f"web/values-{environment}.yaml"
+    history.commit(chart(template=template, values="count: 2") | {values: "count: 1"})
+    history.commit({values: "count: 3"})
+    assert is_suppression_offered(history) is (environment == "prod")
+
+
+@pytest.mark.parametrize("resource", ["../base", "../other"])
+def test_a_quota_is_suppressed_only_if_one_target_builds_it(history, resource):
+    files = {
+        "base/kustomization.yaml": list_resources("web.yaml", "quota.yaml"),
+        "base/quota.yaml": QUOTA,
+        "other/kustomization.yaml": list_resources("web.yaml"),
+        "other/web.yaml": app("{}", name="other"),
+        "a/kustomization.yaml": list_resources("../base"),
+        "b/kustomization.yaml": list_resources(resource) + "\nnamespace: b",
+        "tool/overlays/dev/kustomization.yaml": list_resources("../../../other") + "\nnamespace: c",
+    }
+    history.commit(files | WEB)
+    history.commit({"a/kustomization.yaml": list_resources("../base") + GROWN})
+    assert is_suppression_offered(history) is (resource == "../other")

@@ -71,7 +71,9 @@ class ContainerIndex:
         for field, value in walk_fields(get_field(container, "resources")):
             if is_setting_path(field):
                 for token in find_tokens(value) & sentinel_render.sentinels.keys():
-                    self._fields[sentinel_render.sentinels[token].key].add(field)
+                    sentinel = sentinel_render.sentinels[token]
+                    if str(value) == str(sentinel.value):  # A template may append a unit.
+                        self._fields[sentinel.key].add(field)
 
     def is_misdirected(self, key: FieldPath, destination: FieldPath) -> bool:
         """Return whether `key` names a container, and `destination` sizes only different ones."""
@@ -90,7 +92,7 @@ class ContainerIndex:
         return self._images[key]
 
     def get_fields(self, key: FieldPath) -> set[FieldPath]:
-        """Return the fields of `resources` that a key sets, such as `limits.cpu`."""
+        """Return the fields of `resources` that get the value of a key, such as `limits.cpu`."""
         return self._fields[key]
 
 

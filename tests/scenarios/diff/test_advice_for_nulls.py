@@ -1,0 +1,76 @@
+"""A change or a selection gets no misleading advice about a null in Helm values."""
+
+import json
+
+import pytest
+
+from tests.renderers.helm.builders import chart
+from tests.renderers.helm.test_working_nulls import (
+    DEFAULTS,
+    EMPTY,
+    NULL,
+    PROD,
+    WRAPPER,
+    build_release,
+)
+
+pytestmark = pytest.mark.slow
+
+
+def test_a_change_names_the_ignored_null_that_keeps_a_limit(history):
+    null = "db:\n  server:\n    resources:\n      limits:\n        memory: null\n"
+    history.commit(WRAPPER | build_release() | {PROD: null})
+    history.commit({PROD: f"{null}      requests: {{memory: 3Gi}}\n"})
+
+    text = " ".join(history.run("check", "--since=HEAD~1").stdout.split())
+
+    assert "error QOS201" in text
+    assert "Helm ignores this null" in text
+    assert "`spec.values` of the HelmRelease" in text
+    assert "limit set here" not in text
+    history.commit(build_release(NULL))
+    assert "QOS201" not in history.run("check", "--since=HEAD~2").stdout
+
+
+def build_application(name, values_file):
+    application = {
+        "apiVersion": "argoproj.io/v1alpha1",
+        "kind": "Application",
+        "metadata": {"name": name, "namespace": "argocd"},
+        "spec": {
+            "destination": {"name": name, "namespace": "shop"},
+            "source": {
+                "repoURL": "https://git.example/fleet.git",
+                "path": "web",
+                "helm": {"valueFiles": [values_file]},
+            },
+        },
+    }
+    return {f"apps/{name}.yaml": json.dumps(application)}
+
+
+@pytest.mark.parametrize("selection", ["--cluster=dev", "apps/dev.yaml"])
+@pytest.mark.parametrize("prod_file", ["a.yaml", "b.yaml"])
+def test_a_selection_advises_no_null_for_other_releases(history, selection, prod_file):
+    files = chart(values=DEFAULTS) | {"web/a.yaml": EMPTY, "web/b.yaml": EMPTY}
+    history.commit(
+        files | build_application("dev", "a.yaml") | build_application("prod", prod_file)
+    )
+
+    def find_advice(*arguments):
+        return " ".join(history.run("check", "--select=QOS711", *arguments).stdout.split())
+
+    advice = find_advice(selection)
+
+    is_shared = prod_file == "a.yaml"
+    assert ("run `qoslint check` without paths" in advice) is is_shared
+    assert ("write `null`" in advice) is not is_shared
+    assert "write `null`" in find_advice()
+
+
+def test_one_cluster_of_a_release_gets_no_advice_for_the_others(history):
+    config = "clusters: [{name: dev, paths: [web]}, {name: prod, paths: [web]}]"
+    release = WRAPPER | {"web/values.yaml": f"db: {{{EMPTY}}}", ".qoslint.yaml": config}
+    history.commit(release)
+    assert "were not checked" in " ".join(history.run("check", "--cluster=dev").stdout.split())
+    assert "write `null`" in " ".join(history.run("check").stdout.split())

@@ -367,10 +367,9 @@ def collect_unread_values(run: CheckInput) -> Iterator[CheckSubject]:
     for value in values:
         affected = _list_in_clusters(run, value.target, f"release {value.release}")
         others = run.router.find_names(value.target.route) - checked
-        if any(map(run.router.find_spec, others)):
-            yield CheckSubject(replace(value, has_unchecked_readers=True), affected, value.location)
-        else:
-            yield CheckSubject(value, affected, value.location)
+        is_partial = not run.is_whole_project and any(map(run.router.find_spec, others))
+        marked = replace(value, has_unchecked_readers=True) if is_partial else value
+        yield CheckSubject(marked, affected, value.location)
 
 
 def collect_unmatched_patches(run: CheckInput) -> Iterator[CheckSubject]:

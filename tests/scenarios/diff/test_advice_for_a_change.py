@@ -162,8 +162,7 @@ def is_suppression_offered(history):
 
 @pytest.mark.parametrize("environment", ["staging", "prod"])
 def test_a_quota_is_not_suppressed_for_defaults_that_are_production(history, environment):
-    replicas = "\nspec:\n  replicas: {{ .Values.count }}\n"
-    template = WEB["base/web.yaml"].replace("\nspec:\n", replicas) + QUOTA
+    template = app("{requests: {memory: 1Gi}}", replicas="{{ .Values.count }}") + QUOTA
     values = f"web/values-{environment}.yaml"
     history.commit(chart(template=template, values="count: 2") | {values: "count: 1"})
     history.commit({values: "count: 3"})

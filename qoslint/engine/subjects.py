@@ -360,7 +360,7 @@ def collect_unread_values(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield each resource setting in Helm values that has no effect."""
     values = list(run.unread_values)
     if any(value.unread.nulls or value.unread.limit_nulls for value in values):
-        from qoslint.analysis.harmful_nulls import drop_harmful_nulls  # Few runs need it.
+        from qoslint.analysis.advice.harmful_nulls import drop_harmful_nulls  # Few runs need it.
 
         values = list(drop_harmful_nulls(values, run.whole_clusters))
     checked = {item.cluster.name for item in run.whole_clusters}

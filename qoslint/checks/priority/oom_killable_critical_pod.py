@@ -23,7 +23,7 @@ from qoslint.plugin import (
 )
 
 if TYPE_CHECKING:
-    from qoslint.analysis.raised_requests import MissingRoom
+    from qoslint.analysis.advice.raised_requests import MissingRoom
 
 _SCORE_WITHOUT_REQUEST = 999
 """The oom_score_adj of a Burstable container without a memory request, on any node."""
@@ -49,7 +49,7 @@ def _find_missing_room(
     whole: EvaluatedCluster, min_score: int
 ) -> Mapping[EffectivePod, MissingRoom]:
     """Try the advice on every pod of the cluster that gets it, whether that is selected or not."""
-    from qoslint.analysis.raised_requests import find_missing_room  # Few runs need it.
+    from qoslint.analysis.advice.raised_requests import find_missing_room  # Few runs need it.
 
     reported: list[EvaluatedWorkload] = []
     for evaluation, workloads in whole.evaluations:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
-from qoslint.analysis.guaranteed_edits import plan_guaranteed_edits
+from qoslint.analysis.advice.guaranteed_edits import plan_guaranteed_edits
 from qoslint.analysis.scheduling import find_unschedulable
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload

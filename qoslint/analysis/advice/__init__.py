@@ -1,0 +1,1 @@
+"""The edits that reports advise, and the trials that show whether they do harm."""

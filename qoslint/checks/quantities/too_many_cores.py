@@ -52,7 +52,9 @@ def _is_quota(declared: DeclaredObject, path: FieldPath, cores: Quantity) -> boo
     memory = _find_memory(declared, path)
     for section in ("limits", "requests"):
         memory = memory or _find_memory(declared, (*block, section, path[-1]))
-    return memory is None or memory.value() >= cores.value() * _MIN_QUOTA_BYTES_PER_CORE
+    if memory is None:  # `resourceQuota` is a quota, but `quotaExporter` is an exporter.
+        return str(block[depths[-1]]).lower().endswith(("quota", "quotas"))
+    return memory.value() >= cores.value() * _MIN_QUOTA_BYTES_PER_CORE
 
 
 def _has_memory_to_match(declared: DeclaredObject, path: FieldPath, cores: Quantity) -> bool:

@@ -27,6 +27,7 @@ TYPO = "{requests: {cpu: 400, memory: 256Mi}, limits: {cpu: 400, memory: 256Mi}}
         (f"quota: {{image: quota, resources: {QUOTA}}}", True),
         (f"quotas: {{limitRange: {TYPO}}}", True),
         (f"quotaExporter: {{resources: {TYPO}}}", True),
+        ("quotaExporter: {resources: {limits: {cpu: 400}}}", True),
     ],
 )
 def test_a_quota_in_values_lacks_no_suffix(repository, values, is_reported):

@@ -37,6 +37,8 @@ SECRET = build_secret(SERVER)
         (f"k8s.example/?{PASSWORD}==", HOST),
         ("k8s:6443?password=abc", "k8s:6443"),
         ("k8s.example/?sig=abc&cluster=east&pw=abc", "k8s.example/?cluster=east"),
+        ("k8s.example/?routingKey=east&apiKey=abc", "k8s.example/?routingKey=east"),
+        ("k8s.example/?secretName=east&routingToken=abc", "k8s.example/?secretName=east"),
         ("k8s.example/?cluster=Eu1WestProd", "k8s.example/?cluster=Eu1WestProd"),
         ("k8s.example/?region=eu-west-1&keyspace=a", "k8s.example/?region=eu-west-1&keyspace=a"),
     ],

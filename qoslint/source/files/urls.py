@@ -59,6 +59,23 @@ _SECRET_WORD = re.compile(
 """Matches the words of a name that make it a credential, whatever its other words are."""
 _AMBIGUOUS_END = re.compile(r"\b(?:key|pass|o?auth|cred|sig|j?session)s?(?: ?id| v)*$")
 """Matches the words of `subscriptionKey` or `key_v2`, but not those of `authMode` or `bypass`."""
+_SELECTING_WORDS = frozenset(
+    (
+        "cluster",
+        "context",
+        "env",
+        "partition",
+        "region",
+        "route",
+        "routing",
+        "shard",
+        "site",
+        "zone",
+    )
+)
+"""With one of these, an ambiguous name such as `routingKey` selects a cluster."""
+_DESCRIBING_WORDS = frozenset(("method", "mode", "name", "namespace", "ref", "type"))
+"""A name that ends in one of these, such as `secretName`, only describes a credential."""
 _RANDOM_WORD = re.compile(
     r"(?<![A-Za-z\d])(?=[A-Z\d]*+[a-z])(?=[a-z\d]*+[A-Z])(?=[A-Za-z]*+\d++[A-Za-z])[A-Za-z\d]{10}"
 )
@@ -149,8 +166,8 @@ def _is_credential_name(name: str) -> bool:
     words = [word.lower() for word in _NAME_WORD.findall(re.sub("%..", " ", name))]
     phrase = " ".join(words)
     if _SECRET_WORD.search(phrase):
-        return True
-    return "cluster" not in words and _AMBIGUOUS_END.search(phrase) is not None
+        return words[-1] not in _DESCRIBING_WORDS
+    return _SELECTING_WORDS.isdisjoint(words) and _AMBIGUOUS_END.search(phrase) is not None
 
 
 def strip_server_credentials(server: str) -> str:

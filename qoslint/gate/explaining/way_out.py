@@ -20,6 +20,7 @@ from qoslint.engine.runner import Violation
 from qoslint.engine.suppression.collection import scan_comments
 from qoslint.engine.suppression.matching import qualify_label
 from qoslint.project.state import ProjectState
+from qoslint.renderers.parsing import get_kind
 from qoslint.source.files.paths import PathSet
 from qoslint.source.files.remote import is_mounted
 
@@ -68,13 +69,22 @@ def _reaches_other_quotas(violation: Violation, head: ProjectState) -> bool:
     router, parts = head.selector.router, head.discovery.plan.parts
     readers = (part for part in parts if _reads_file(part, violation.location.file))
     builds = [name for part in readers for name in router.find_names(part.route)]
-    if len(builds) > 1:
+    if len(builds) > 1 or _has_sibling_quota(violation, head):
         return True
     if builds == [violation.affected.cluster] and _find_comment_place(violation.location, head):
         return False
     # A quota without an environment applies in each, and so does an entry of `rules.exceptions`.
     names = {name for part in parts for name in router.find_names(part.route)}
     return bool(names - {router.name_variant(""), violation.affected.cluster})
+
+
+def _has_sibling_quota(violation: Violation, head: ProjectState) -> bool:
+    """Return whether the quota's template yields another quota too, as with `range`."""
+    assert violation.exceeded_quota is not None
+    source = violation.exceeded_quota.object.source
+    documents = (item for item in head.discovery.documents if item.source.id == source)
+    kinds = [get_kind(item.data) for item in documents if item.source.name]
+    return kinds.count("ResourceQuota") > 1
 
 
 def _reads_file(part: Part, file: str) -> bool:

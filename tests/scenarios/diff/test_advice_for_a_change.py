@@ -169,6 +169,15 @@ def test_a_quota_is_not_suppressed_for_defaults_that_are_production(history, env
     assert is_suppression_offered(history) is (environment == "prod")
 
 
+def test_a_quota_is_not_suppressed_in_a_template_that_yields_several(history):
+    objects = app("{requests: {memory: 1Gi}}", replicas="{{ $count }}") + QUOTA
+    objects = objects.replace("shop", "{{ $team }}")
+    template = f"{{{{ range $team, $count := .Values.teams }}}}\n---\n{objects}\n{{{{ end }}}}"
+    history.commit(chart(template=template, values="teams: {east: 1, west: 1}"))
+    history.commit({"web/values.yaml": "teams: {east: 3, west: 1}"})
+    assert not is_suppression_offered(history)
+
+
 @pytest.mark.parametrize("resource", ["../base", "../other"])
 def test_a_quota_is_suppressed_only_if_one_target_builds_it(history, resource):
     files = {

@@ -288,13 +288,13 @@ def _estimate_mappings(
 def _confirm_estimate(loaded: LoadedRelease, analysis: _Analysis) -> TrialTask[ValueUse]:
     chart, estimate = analysis.target.spec, analysis.estimate
     assert isinstance(chart, ChartSpec)
-    use = estimate.use
+    use, is_validated = estimate.use, not chart.skip_schema
     if estimate.candidates:
-        result = yield from search.confirm_unread(loaded, estimate.candidates)
+        result = yield from search.confirm_unread(
+            loaded, estimate.candidates, is_validated=is_validated
+        )
         use = use._replace(unread=result.unread, failed=result.failed)
-    empty = yield from confirm_kept_defaults(
-        loaded, estimate.surviving, is_validated=not chart.skip_schema
-    )
+    empty = yield from confirm_kept_defaults(loaded, estimate.surviving, is_validated=is_validated)
     return use._replace(empty=empty)
 
 

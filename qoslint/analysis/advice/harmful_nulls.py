@@ -6,7 +6,7 @@ LimitRange adds a lower one. Without its default request, a pod requests as much
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 from operator import attrgetter
 
@@ -61,7 +61,7 @@ def _explain_harm(
         for evaluated in cluster.workloads:
             if evaluated.rejections or not _is_rendered_by(evaluated, value):
                 continue
-            if edits := list(_iter_removals(evaluated, removed)):
+            if edits := list(_iter_removals(evaluated, removed, value.unread.other_containers)):
                 after = admit_with_edits(evaluated.workload, edits, cluster.cluster)
                 for item in after.rejections:
                     return f"{item.cause_name or 'Kubernetes'} would reject {evaluated.label}"
@@ -92,10 +92,15 @@ def _is_rendered_by(evaluated: EvaluatedWorkload, value: UnreadValue) -> bool:
 
 
 def _iter_removals(
-    evaluated: EvaluatedWorkload, removed: dict[FieldPath, str]
+    evaluated: EvaluatedWorkload, removed: dict[FieldPath, str], others: Container[tuple[str, str]]
 ) -> Iterator[TemplateEdit]:
-    """Remove the defaults from each container that has all of them."""
+    """Remove the defaults from each container that has all of them, unless it is among `others`.
+
+    The containers that get the defaults have no reliable name, since a post-renderer can change it.
+    """
     for path, container in iter_authored_containers(evaluated.workload.pod_spec):
+        if (evaluated.workload.object.name, container.get("name")) in others:
+            continue
         written = {field: str(get_at_path(container, ("resources", *field))) for field in removed}
         if written == removed:
             yield from (TemplateEdit((*path, "resources", *field), None) for field in removed)

@@ -32,6 +32,8 @@ class DoubtKind(Enum):
     UNSET_VALUE = auto()
     """A chart leaves a value to whoever installs it, which nothing in Git shows."""
     ASSUMED_VERSION = auto()
+    DEPLOYER_VERSION = auto()
+    """The pods depend on the version of Helm that the deployer has."""
     NO_PODS = auto()
     """The workload is suspended or scaled to zero, so no pod reaches the quota."""
     LARGER_NODES = auto()

@@ -251,6 +251,7 @@ _BEYOND_GIT = (
     DoubtKind.IGNORED_FILE,
     DoubtKind.FRAGMENT,
     DoubtKind.ASSUMED_VERSION,
+    DoubtKind.DEPLOYER_VERSION,
     DoubtKind.NO_PODS,
 )
 """The doubts that may explain a problem even if the base revision worked."""
@@ -372,7 +373,7 @@ def _find_maximum(deployment_status: DeploymentStatus, evidence: Evidence) -> Se
 def _can_explain(doubt: Doubt, fault: Fault) -> bool:
     if fault in RENDER_FAULTS or doubt.kind in (DoubtKind.ASSUMED_VERSION, DoubtKind.NO_PODS):
         return True
-    if doubt.kind is DoubtKind.LARGER_NODES:
+    if doubt.kind in (DoubtKind.LARGER_NODES, DoubtKind.DEPLOYER_VERSION):
         return True
     if doubt.kind in (DoubtKind.EXISTING_OBJECT, DoubtKind.UNSET_VALUE):
         return fault is Fault.INVALID_OBJECT

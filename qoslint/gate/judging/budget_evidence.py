@@ -66,7 +66,8 @@ class BudgetEvidence:
                 if growth and violation.full_nodes:
                     violation = advise_on_growth(violation, change.after, growth, cluster)
                 excuse = self._doubts.find_excuse(proven, cluster)
-                return violation.with_evidence(excuse or budgets.collect(proven, clusters))
+                evidence = excuse or budgets.collect(proven, clusters)
+                return violation.with_evidence(evidence.add_doubts(*violation.doubts))
         return violation
 
     def _put_certain_first(self, growth: Sequence[Growth], cluster: Cluster) -> list[Growth]:

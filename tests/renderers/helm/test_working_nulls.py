@@ -13,6 +13,7 @@ PROD = "web/values-prod.yaml"
 EMPTY = "server: {resources: {limits: {}}}"
 TWIN = POD.replace("{{ .Chart.Name }}", "twin")
 LIMIT = "(.Values.server.resources.limits).memory"
+REQUIRED_LIMIT = "{{ .Values.server.resources.limits.memory }}"
 
 
 def check(repository, files):
@@ -153,6 +154,31 @@ def test_helm_3_applies_a_null_in_values_files(repository, each_renderer, reques
     advice, _ = check(repository, WRAPPER | build_release() | {PROD: json.dumps(NULL)})
     assert bool(advice) is not is_applied
     assert find_limit(repository) == (None if is_applied else "2Gi")
+
+
+@pytest.mark.parametrize(
+    ("action", "reason"),
+    [(f"{{{{ {LIMIT} }}}}", "that Kubernetes rejects"), (REQUIRED_LIMIT, "would not render")],
+)
+def test_an_ignored_null_is_not_moved_to_where_it_breaks_the_chart(repository, action, reason):
+    subchart = {f"web/charts/db/{name[4:]}": text for name, text in print_limit(action).items()}
+    files = WRAPPER | subchart | {"web/charts/db/Chart.yaml": WRAPPER["web/charts/db/Chart.yaml"]}
+    [advice], errors = check(repository, files | build_release() | {PROD: json.dumps(NULL)})
+    assert reason in advice
+    assert "spec.values" not in advice
+    assert errors == []
+    assert check(repository, build_release(NULL))[1]
+
+
+def test_a_container_with_its_own_equal_limit_is_no_reason_against_a_null(repository):
+    fixed = TWIN.replace("{{ toJson .Values.server.resources }}", "{limits: {memory: 2Gi} }")
+    fixed = fixed.replace("{name:", "{namespace: strict, name:", 1)
+    quota = "{apiVersion: v1, kind: ResourceQuota, metadata: {name: q, namespace: strict}, "
+    quota += "spec: {hard: {limits.memory: 8Gi} } }"
+    files = {"web/templates/twin.yaml": fixed, "web/templates/quota.yaml": quota}
+    [advice], _ = check(repository, chart(values=DEFAULTS) | files | {PROD: EMPTY})
+    assert "write `null`" in advice
+    assert check(repository, {PROD: EMPTY.replace("{}", "null")}) == ([], [])
 
 
 def test_an_ignored_null_is_not_moved_to_where_it_gets_the_pod_rejected(repository):

@@ -10,11 +10,18 @@ from tests.renderers.helm.test_working_nulls import (
     EMPTY,
     NULL,
     PROD,
+    TWIN,
     WRAPPER,
     build_release,
 )
 
 pytestmark = pytest.mark.slow
+
+TWO_PODS = {"web/charts/db/templates/twin.yaml": TWIN}
+DEFAULT_LIMIT = {
+    "web/templates/range.yaml": "{apiVersion: v1, kind: LimitRange, metadata: {name: r}, "
+    "spec: {limits: [{type: Container, default: {memory: 1Gi} }] } }"
+}
 
 
 def test_a_change_names_the_ignored_null_that_keeps_a_limit(history):
@@ -24,12 +31,46 @@ def test_a_change_names_the_ignored_null_that_keeps_a_limit(history):
 
     text = " ".join(history.run("check", "--since=HEAD~1").stdout.split())
 
-    assert "error QOS201" in text
-    assert "Helm ignores this null" in text
+    assert "warning QOS201" in text
     assert "`spec.values` of the HelmRelease" in text
-    assert "limit set here" not in text
     history.commit(build_release(NULL))
     assert "QOS201" not in history.run("check", "--since=HEAD~2").stdout
+
+
+def build_quota(hard):
+    quota = (
+        f"{{apiVersion: v1, kind: ResourceQuota, metadata: {{name: q}}, spec: {{hard: {hard} }} }}"
+    )
+    return {"web/templates/quota.yaml": quota}
+
+
+def build_values(requests):
+    return {
+        PROD: f"db: {{server: {{resources: {{limits: {{memory: null}}, requests: {requests}}}}}}}"
+    }
+
+
+@pytest.mark.parametrize(
+    ("before", "change", "rule", "status"),
+    [
+        ({}, build_values("{memory: 3Gi}"), "QOS201", 0),
+        ({}, build_values("{memory: 1Gii}"), "QOS702", 1),
+        (TWO_PODS, build_quota("{requests.memory: 1536Mi}"), "QOS803", 1),
+        (TWO_PODS | DEFAULT_LIMIT, build_quota("{limits.memory: 3Gi}"), "QOS803", 0),
+    ],
+    ids=["above the kept limit", "invalid", "requests", "kept limits"],
+)
+def test_only_what_both_versions_of_helm_reject_blocks(history, before, change, rule, status):
+    files = WRAPPER | build_release() | build_values("{memory: 1Gi}") | build_quota("{pods: 9}")
+    history.commit(files | before)
+    history.commit(change)
+
+    text = history.run("check", "--since=HEAD~1").stdout
+
+    assert f"{'error' if status else 'warning'} {rule}" in text
+    assert history.status("check", "--since=HEAD~1", "--require-complete") == status
+    if not status:
+        assert history.status("check") == 0
 
 
 def build_application(name, values_file):

@@ -52,14 +52,14 @@ class ContainerIndex:
     ) -> None:
         """Index the output of a release, and the renders of its resource keys."""
         self._words: set[str] = set()
-        for words, _ in _iter_containers(template.text for template in templates):
+        for words, _ in _iter_container_words(template.text for template in templates):
             self._words |= words
 
         self._by_key: dict[FieldPath, list[set[str]]] = defaultdict(list)
         self._images: dict[FieldPath, set[str]] = defaultdict(set)
         self._fields: dict[FieldPath, set[FieldPath]] = defaultdict(set)
         for sentinel_render in sentinel_renders:
-            for words, container in _iter_containers(sentinel_render.templates.values()):
+            for words, container in _iter_container_words(sentinel_render.templates.values()):
                 for token in find_tokens(container) & sentinel_render.sentinels.keys():
                     key = sentinel_render.sentinels[token].key
                     for prefix in list_path_prefixes(key):
@@ -112,7 +112,13 @@ def _list_words(key: FieldPath) -> set[str]:
     return {word.removesuffix("s") for word in split_words(key)}
 
 
-def _iter_containers(texts: Iterable[str]) -> Iterator[tuple[set[str], object]]:
+def _iter_container_words(texts: Iterable[str]) -> Iterator[tuple[set[str], object]]:
+    for workload, container in iter_containers(texts):
+        yield _list_words((workload, get_str(container, "name"))), container
+
+
+def iter_containers(texts: Iterable[str]) -> Iterator[tuple[str, object]]:
+    """Yield each container in the output of templates, with the name of its workload."""
     for text in texts:
         if "containers" not in text:
             continue
@@ -120,4 +126,4 @@ def _iter_containers(texts: Iterable[str]) -> Iterator[tuple[set[str], object]]:
             workload = get_str(document.data, "metadata", "name")
             for path, value in walk_fields(document.data):
                 if len(path) > 1 and path[-2] in ("containers", "initContainers"):
-                    yield _list_words((workload, get_str(value, "name"))), value
+                    yield workload, value

@@ -17,13 +17,17 @@ from typing import TypeAlias
 from qoslint.core.fields import as_mapping
 from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
-from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
 from qoslint.renderers.helm.rendering import collect_templates
 from qoslint.renderers.helm.resource_settings import RESOURCE_SECTIONS, is_resources_key
 from qoslint.renderers.helm.scopes import find_scope
 from qoslint.renderers.helm.sourcemap.sentinel_renders import LoadedRelease
-from qoslint.renderers.helm.sourcemap.sentinels import ValueSentinel, create_sentinels, find_tokens
+from qoslint.renderers.helm.sourcemap.sentinels import create_sentinels, find_tokens
 from qoslint.renderers.helm.sourcemap.trials import TrialTask
+from qoslint.renderers.helm.value_use.null_trials import (
+    iter_pod_settings,
+    keep_working_nulls,
+    list_other_containers,
+)
 from qoslint.renderers.helm.value_use.settings import Setting
 from qoslint.renderers.helm.value_use.suggestions import is_container_amount
 from qoslint.renderers.helm.values import (
@@ -32,15 +36,10 @@ from qoslint.renderers.helm.values import (
     merge_layers,
     split_layers,
 )
-from qoslint.renderers.parsing import get_kind, is_setting_path
-from qoslint.renderers.records import ChartSpec, RenderedTemplate, UnreadKey, ValuesLayer
-from qoslint.source.document import parse_valid_documents
+from qoslint.renderers.records import ChartSpec, UnreadKey, ValuesLayer
 
 SurvivingDefaults: TypeAlias = Mapping[FieldPath, Sequence[FieldPath]]
 """For the key of each empty mapping, the keys of the default amounts below it."""
-
-_RELEASE_KINDS = frozenset({"Application", "ApplicationSet", "HelmRelease"})
-"""The kinds that only pass amounts on to another chart, which may not read them."""
 
 
 def list_empty_mappings(
@@ -105,32 +104,25 @@ def confirm_kept_defaults(
     `is_validated` says whether the release's deployer applies the chart's schema.
     """
     replacements = create_sentinels(loaded.merged, chain(*surviving.values()))
-    tokens: set[str] = set()
-    for render in (yield from loaded.render_sentinels(replacements)):
-        for _, value in _iter_pod_settings(collect_templates(loaded.prepared, render.templates)):
-            tokens |= find_tokens(value)
-    in_pods = {item.key: str(item.original) for item in replacements if item.token in tokens}
+    renders = yield from loaded.render_sentinels(replacements)
+    outputs = [collect_templates(loaded.prepared, render.templates) for render in renders]
+    templates = list(chain(*outputs))
+    tokens = {token for _, value in iter_pod_settings(templates) for token in find_tokens(value)}
+    in_pods = {item.key: item for item in replacements if item.token in tokens}
     confirmed = []
     for mapping, keys in surviving.items():
-        if kept := tuple((key, in_pods[key]) for key in keys if key in in_pods):
-            others = tuple(_iter_other_keys(loaded.merged, mapping))
+        if kept := [in_pods[key] for key in keys if key in in_pods]:
             scope, _ = find_scope(loaded.prepared.tree, mapping)
-            item = UnreadKey(mapping, mapping, kept=kept, other_keys=others)
-            confirmed.append(_add_nulls(item._replace(is_for_subchart=bool(scope))))
-    if not confirmed:
-        return []
-
-    # A schema, or a template that reads `.Values.resources.limits.cpu`, may need what is removed.
-    edits = [keys for item in confirmed for keys in (item.nulls, item.limit_nulls) if keys]
-    failures = yield from _try_nulls(loaded, edits, is_validated)
-    return [
-        item._replace(
-            nulls=() if item.nulls in failures else item.nulls,
-            null_failure=failures.get(item.nulls, ""),
-            limit_nulls=() if item.limit_nulls in failures else item.limit_nulls,
-        )
-        for item in confirmed
-    ]
+            item = UnreadKey(
+                mapping,
+                mapping,
+                kept=tuple((item.key, str(item.original)) for item in kept),
+                other_containers=list_other_containers(loaded, templates, kept),
+                is_for_subchart=bool(scope),
+                other_keys=tuple(_iter_other_keys(loaded.merged, mapping)),
+            )
+            confirmed.append(_add_nulls(item))
+    return (yield from keep_working_nulls(loaded, confirmed, is_validated=is_validated))
 
 
 def _add_nulls(mapping: UnreadKey) -> UnreadKey:
@@ -145,69 +137,7 @@ def _add_nulls(mapping: UnreadKey) -> UnreadKey:
     return mapping._replace(nulls=list_nulls(mapping.key), limit_nulls=limit_nulls)
 
 
-def _try_nulls(
-    loaded: LoadedRelease, edits: Sequence[tuple[FieldPath, ...]], is_validated: bool
-) -> TrialTask[dict[tuple[FieldPath, ...], str]]:
-    """Return the groups of keys whose nulls do not work, each with its `UnreadKey.null_failure`."""
-    if is_validated and loaded.release.chart.skip_schema:
-        # The release has placeholders. If the schema rejects those, it shows nothing about a null.
-        [unedited] = yield from loaded.render([()], with_schema=True)
-        is_validated = bool(unedited)
-    groups = ([ValueSentinel(key, None, "", {}) for key in keys] for keys in edits)
-    outputs = yield from loaded.render(groups, with_schema=is_validated)
-    before = _list_amounts(loaded.release.rendered.templates)
-    known = [value for block in before for value in block.values()]
-    failures = {}
-    for keys, output in zip(edits, outputs, strict=True):
-        after = _list_amounts(collect_templates(loaded.prepared, output))
-        if not output:
-            failures[keys] = ""
-        elif after == before:
-            failures[keys] = "the chart falls back to the same values"
-        elif any(_is_rejected(block, known) for block in after if block not in before):
-            failures[keys] = "the chart prints requests or limits that Kubernetes rejects"
-    return failures
-
-
-def _list_amounts(templates: Iterable[RenderedTemplate]) -> list[dict[FieldPath, object]]:
-    """Return the requests and limits of each block in the output, by section and resource."""
-    blocks: dict[FieldPath, dict[FieldPath, object]] = {}
-    for path, value in _iter_pod_settings(templates):
-        if path[-2] in RESOURCE_SECTIONS:
-            blocks.setdefault(path[:-2], {})[path[-2:]] = value
-    return list(blocks.values())
-
-
-def _is_rejected(block: Mapping[FieldPath, object], known: Sequence[object]) -> bool:
-    """Return whether an amount is invalid or above its limit. The API server reads a null as 0.
-
-    The output already had the `known` values, which may be placeholders.
-    """
-    amounts = {}
-    for field, value in block.items():
-        try:
-            amounts[field] = quantity_from_json(value).nanos
-        except QuantityError:
-            if value not in known:
-                return True
-    for (_, resource), amount in amounts.items():
-        if amount > amounts.get(("limits", resource), amount):
-            return True
-    return False
-
-
 def _iter_other_keys(merged: HelmValues, mapping: FieldPath) -> Iterator[FieldPath]:
     for key, value in walk_fields(get_at_path(merged, mapping), mapping):
         if value and isinstance(value, str | int | float) and not is_container_amount(key):
             yield key
-
-
-def _iter_pod_settings(templates: Iterable[RenderedTemplate]) -> Iterator[tuple[FieldPath, object]]:
-    """Yield each setting, with a path from its template. An operator's resource has those too."""
-    for template in templates:
-        for document in parse_valid_documents(template.name, template.text):
-            if get_kind(document.data) in _RELEASE_KINDS:
-                continue
-            for path, value in walk_fields(document.data, (template.name, document.number)):
-                if is_setting_path(path):
-                    yield path, value

@@ -53,10 +53,16 @@ def add_null_doubts(
 
     rules = {item.rule.page.code: item.rule for item in suspects}
     certain = set(map(_identify, check(replace(state, all_clusters=clusters), [*rules.values()])))
-    return [
-        _add_doubt(item) if _may_block(item) and _identify(item) not in certain else item
-        for item in problems
-    ]
+    # Helm 3 can get a pod rejected for another reason, such as a quota that requires a limit.
+    rejected = {(i.cluster, i.label) for item in clusters for i in item.workloads if i.rejections}
+
+    def is_doubtful(bound: BoundProblem) -> bool:
+        evaluated = bound.affected.evaluated
+        if evaluated and evaluated.rejections and (evaluated.cluster, evaluated.label) in rejected:
+            return False
+        return _may_block(bound) and _identify(bound) not in certain
+
+    return [_add_doubt(item) if is_doubtful(item) else item for item in problems]
 
 
 def _may_block(bound: BoundProblem) -> bool:

@@ -39,6 +39,7 @@ SECRET = build_secret(SERVER)
         ("k8s.example/?sig=abc&cluster=east&pw=abc", "k8s.example/?cluster=east"),
         ("k8s.example/?routingKey=east&apiKey=abc", "k8s.example/?routingKey=east"),
         ("k8s.example/?secretName=east&routingToken=abc", "k8s.example/?secretName=east"),
+        ("k8s.example/?siteKey=4f9a0c7e1b&site_pass=hunter&secretName=Zx81kQ1p", HOST),
         ("k8s.example/?cluster=Eu1WestProd", "k8s.example/?cluster=Eu1WestProd"),
         ("k8s.example/?region=eu-west-1&keyspace=a", "k8s.example/?region=eu-west-1&keyspace=a"),
     ],

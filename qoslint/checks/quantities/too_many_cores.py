@@ -13,6 +13,10 @@ from qoslint.plugin import MEMORY, OBJECT, FieldPart, FieldPath, Problem, Quanti
 _PER_CONTAINER_FIELDS = frozenset({"requests", "limits", "default", "defaultRequest", "min"})
 """Fields that size one container. A quota or `max` of 1,000 cores is plausible."""
 _CONTAINER_KEY = re.compile(r"container|limit[-_]?range", re.I)
+_PROGRAM_KEY = re.compile(
+    r"(?:agent|controller|exporter|manager|monitor|operator|server|service|webhook|worker)$", re.I
+)
+"""Matches a key such as `quotaExporter`, which names a program that deals with quotas."""
 _MIN_QUOTA_BYTES_PER_CORE = 64 * 10**6
 
 
@@ -52,8 +56,8 @@ def _is_quota(declared: DeclaredObject, path: FieldPath, cores: Quantity) -> boo
     memory = _find_memory(declared, path)
     for section in ("limits", "requests"):
         memory = memory or _find_memory(declared, (*block, section, path[-1]))
-    if memory is None:  # `resourceQuota` is a quota, but `quotaExporter` is an exporter.
-        return str(block[depths[-1]]).lower().endswith(("quota", "quotas"))
+    if memory is None:
+        return not _PROGRAM_KEY.search(str(block[depths[-1]]))
     return memory.value() >= cores.value() * _MIN_QUOTA_BYTES_PER_CORE
 
 

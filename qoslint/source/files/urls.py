@@ -61,7 +61,6 @@ _AMBIGUOUS_END = re.compile(r"\b(?:key|pass|o?auth|cred|sig|j?session)s?(?: ?id|
 """Matches the words of `subscriptionKey` or `key_v2`, but not those of `authMode` or `bypass`."""
 _SELECTING_WORDS = frozenset(
     (
-        "cluster",
         "context",
         "env",
         "partition",
@@ -76,6 +75,8 @@ _SELECTING_WORDS = frozenset(
 """With one of these, an ambiguous name such as `routingKey` selects a cluster."""
 _DESCRIBING_WORDS = frozenset(("method", "mode", "name", "namespace", "ref", "type"))
 """A name that ends in one of these, such as `secretName`, only describes a credential."""
+_PLAIN_NAME = re.compile(r"[a-z]{1,16}\d{0,2}(?:[-_.](?:[a-z]{1,16}\d{0,2}|\d{1,2})){0,3}")
+"""A value such as `east` or `eu-west-1`. Only with such a value do those two exceptions hold."""
 _RANDOM_WORD = re.compile(
     r"(?<![A-Za-z\d])(?=[A-Z\d]*+[a-z])(?=[a-z\d]*+[A-Z])(?=[A-Za-z]*+\d++[A-Za-z])[A-Za-z\d]{10}"
 )
@@ -156,18 +157,20 @@ def strip_query_credentials(server: str) -> str:
 
 def _is_credential(parameter: str) -> bool:
     name, separator, value = re.sub("%3[Dd]", "=", parameter).partition("=")
-    if separator and _is_credential_name(name):
+    if separator and _is_credential_pair(name, value):
         return True
     is_alone = not value.strip("=")  # A token can lack a name, and end with `=`.
     return is_alone and _RANDOM_WORD.search(name) is not None
 
 
-def _is_credential_name(name: str) -> bool:
+def _is_credential_pair(name: str, value: str) -> bool:
     words = [word.lower() for word in _NAME_WORD.findall(re.sub("%..", " ", name))]
-    phrase = " ".join(words)
+    phrase, is_plain = " ".join(words), _PLAIN_NAME.fullmatch(value) is not None
     if _SECRET_WORD.search(phrase):
-        return words[-1] not in _DESCRIBING_WORDS
-    return _SELECTING_WORDS.isdisjoint(words) and _AMBIGUOUS_END.search(phrase) is not None
+        return not (is_plain and words[-1] in _DESCRIBING_WORDS)
+    if "cluster" in words or not _AMBIGUOUS_END.search(phrase):
+        return False
+    return not (is_plain and words[-1] == "key" and _SELECTING_WORDS.intersection(words))
 
 
 def strip_server_credentials(server: str) -> str:

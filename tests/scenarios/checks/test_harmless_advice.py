@@ -27,6 +27,7 @@ TYPO = "{requests: {cpu: 400, memory: 256Mi}, limits: {cpu: 400, memory: 256Mi}}
         (f"quota: {{image: quota, resources: {QUOTA}}}", True),
         (f"quotas: {{limitRange: {TYPO}}}", True),
         (f"quotaExporter: {{resources: {TYPO}}}", True),
+        ("quotaConfig: {resources: {limits: {cpu: 400}}}", False),
         ("quotaExporter: {resources: {limits: {cpu: 400}}}", True),
     ],
 )

@@ -54,11 +54,12 @@ def build_values(requests):
     ("before", "change", "rule", "status"),
     [
         ({}, build_values("{memory: 3Gi}"), "QOS201", 0),
+        (DEFAULT_LIMIT, build_values("{memory: 3Gi}"), "QOS201", 1),
         ({}, build_values("{memory: 1Gii}"), "QOS702", 1),
         (TWO_PODS, build_quota("{requests.memory: 1536Mi}"), "QOS803", 1),
         (TWO_PODS | DEFAULT_LIMIT, build_quota("{limits.memory: 3Gi}"), "QOS803", 0),
     ],
-    ids=["above the kept limit", "invalid", "requests", "kept limits"],
+    ids=["above the kept limit", "above both limits", "invalid", "requests", "kept limits"],
 )
 def test_only_what_both_versions_of_helm_reject_blocks(history, before, change, rule, status):
     files = WRAPPER | build_release() | build_values("{memory: 1Gi}") | build_quota("{pods: 9}")

@@ -5,17 +5,29 @@ from __future__ import annotations
 import hashlib
 import json
 import logging
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import zip_longest
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from qoslint.core.results.findings import Location
 from qoslint.core.system.cache import Cache
 from qoslint.renderers.helm.sourcemap.sentinel_renders import RenderedRelease
 from qoslint.renderers.parsing import preload_texts
 from qoslint.renderers.records import ChartSpec, Overlay
-from qoslint.renderers.target import InlineSpec, RenderResult, RenderTarget
+from qoslint.renderers.target import (
+    InlineSpec,
+    RedactedDocument,
+    RenderOutput,
+    RenderResult,
+    RenderTarget,
+)
 from qoslint.rendering.context import RenderContext
+from qoslint.rendering.document_cache import (
+    extract_documents,
+    insert_documents,
+    load_documents,
+    store_documents,
+)
 from qoslint.rendering.location_cache import CachedSourceMap
 from qoslint.rendering.post_rendering import parse_output
 from qoslint.rendering.render_cache import (
@@ -24,6 +36,7 @@ from qoslint.rendering.render_cache import (
     decode_cache_entry,
     encode_cache_entry,
 )
+from qoslint.rendering.secret_references import RenderInputs
 from qoslint.rendering.shared_renders import RenderKey, SharedRenders
 from qoslint.source.document import Document, InvalidDocument, SourceMap
 from qoslint.source.files.encoding import read_text
@@ -36,6 +49,15 @@ _ContextFactory: TypeAlias = Callable[[SourceMap], RenderContext]
 RenderFunction: TypeAlias = Callable[
     [Sequence[RenderTarget], RenderContext], Iterable[RenderResult]
 ]
+
+
+class DataRequest(NamedTuple):
+    """The redacted documents of an already rendered target whose data is needed."""
+
+    target: RenderTarget
+    digest: str
+    """The `hash_inputs` of the target."""
+    wanted: Collection[RedactedDocument]
 
 
 class RenderRunner:
@@ -63,6 +85,7 @@ class RenderRunner:
             self.render, self._render_in_full, self._relocate, cache, shared.locations
         )
         self.context = make_context(self._source_map)
+        self._read_input = self.context.checkout.read_unpacked
         self._render = render
         self._cache = cache
         self._results = shared.results
@@ -118,7 +141,7 @@ class RenderRunner:
         """Read the entries that the cache has, and parse their texts ahead in parallel."""
         texts = []
         for key, target in keyed:
-            if not self._load_entry(key.id):
+            if not self._load_entry(key.id, target):
                 continue
             for _, text in self._entries[key.id].texts:
                 is_parsed_as_stored = target.substitution.variables is None or "$" not in text
@@ -126,17 +149,43 @@ class RenderRunner:
                     texts.append(text)
         preload_texts(texts)
 
-    def _load_entry(self, key: str) -> bool:
+    def _load_entry(self, key: str, target: RenderTarget) -> bool:
         """Return whether there is an entry, in memory or else in the cache."""
         if key not in self._entries and (data := self._cache.get(key)):
-            self._entries[key] = decode_cache_entry(data, self.context.checkout.read_unpacked)
+            self._entries[key] = decode_cache_entry(data, target, self._read_input)
         return key in self._entries
 
-    def render_unredacted(self, targets: Sequence[RenderTarget]) -> list[RenderResult]:
-        """Return the results of already rendered targets with their ConfigMap and Secret data."""
-        keyed = [(self.compute_key(target), target) for target in targets]
-        results = self._render_in_full(dict(keyed))
-        return [parse_output(target, results[key].output, self.context) for key, target in keyed]
+    def restore_data(self, requests: Sequence[DataRequest]) -> list[RenderResult]:
+        """Return the result of each target, with the data of the wanted documents.
+
+        A target is rendered again only if such a document cannot be read from its inputs.
+        """
+        keyed = [(self.compute_key(item.target, item.digest), item) for item in requests]
+        cached = [self._read_documents(key, item) for key, item in keyed]
+        pairs = zip(keyed, cached, strict=True)
+        self._render_in_full({key: item.target for (key, item), output in pairs if not output})
+        return [
+            parse_output(item.target, output or self._take_documents(key, item), self.context)
+            for (key, item), output in zip(keyed, cached, strict=True)
+        ]
+
+    def _read_documents(self, key: RenderKey, request: DataRequest) -> RenderOutput | None:
+        """Return the entry with the wanted documents, if the cache has them all."""
+        entry = self._entries[key.id]
+        inputs = RenderInputs(request.target, entry.inputs, self._read_input)
+        texts = load_documents(self._cache, key.id, request.wanted, inputs)
+        return None if texts is None else insert_documents(entry, texts)
+
+    def _take_documents(self, key: RenderKey, request: DataRequest) -> RenderOutput:
+        """Return the entry with the wanted documents of the fresh render, and store those."""
+        entry, fresh = self._entries[key.id], self._results[key].output
+        texts = extract_documents(fresh, request.wanted)
+        if texts is None:  # This render has failed, or the output depends on chance.
+            return fresh
+        if not self.context.checkout.has_changed_files:
+            inputs = RenderInputs(request.target, entry.inputs, self._read_input)
+            store_documents(self._cache, key.id, texts, inputs)
+        return insert_documents(entry, texts)
 
     def find_releases(self, targets: Sequence[RenderTarget]) -> list[RenderedRelease | None]:
         """Return the complete output of each chart target, or None for a failed render."""
@@ -169,7 +218,7 @@ class RenderRunner:
     def compute_key(self, target: RenderTarget, digest: str | None = None) -> RenderKey:
         """Return the identity of a target's render. A known `digest` avoids hashing inputs."""
         # Inputs are hashed before any render, to notice a file that changes before it is copied.
-        if not (digest and self._load_entry(digest)):
+        if not (digest and self._load_entry(digest, target)):
             digest = compute_cache_key(target, self.context)
         if digest is None:
             return RenderKey(str(next(self._key_counter)), is_cacheable=False)
@@ -198,7 +247,7 @@ class RenderRunner:
         """Render the targets, record their entries and return the results by target id."""
         for key, target in targets.items():
             reason = (
-                "its source map or Secret data is needed"
+                "its source map or the data of a ConfigMap or Secret is needed"
                 if key.id in self._entries
                 else "no entry has these inputs"
             )
@@ -215,10 +264,11 @@ class RenderRunner:
         return results
 
     def _store(self, key: RenderKey, result: RenderResult) -> None:
-        entry = build_cache_entry(result, self.context)
+        ancestors = self._source_map.iter_ancestors(result.target)
+        entry = build_cache_entry(result, ancestors, self.context)
         if entry is not None:
             data = encode_cache_entry(entry)
-            self._entries[key.id] = decode_cache_entry(data, self.context.checkout.read_unpacked)
+            self._entries[key.id] = decode_cache_entry(data, result.target, self._read_input)
             # The copied files may be newer than the files that were hashed for the key.
             if self.context.checkout.has_changed_files:
                 self._recorder.store.is_reliable = False

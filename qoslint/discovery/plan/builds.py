@@ -11,7 +11,7 @@ otherwise a cold and a warm run would have different plans.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass, field, replace
 from functools import cache, cached_property, partial
 from typing import NamedTuple
@@ -40,13 +40,14 @@ from qoslint.renderers.summary import ANY_LINK, GITOPS_KEYWORDS, TargetSummary
 from qoslint.renderers.target import (
     DirectorySpec,
     InlineSpec,
+    RedactedDocument,
     RenderOutput,
     RenderResult,
     RenderTarget,
 )
 from qoslint.rendering.estimates import estimate_output, list_existing_inputs
 from qoslint.rendering.local_dependencies import DEPENDENCY_FILES
-from qoslint.rendering.runner import RenderRunner
+from qoslint.rendering.runner import DataRequest, RenderRunner
 from qoslint.source.syntax.stream import CRD_KIND
 
 # Kustomize has a kind Kustomization too, so Flux's kind is recognized by its API group.
@@ -85,7 +86,8 @@ class BuildPart:
     contents: Contents | None = None
     estimate: TargetSummary | None = None
     rendered: RenderResult | None = None
-    unredacted: RenderResult | None = None
+    restored: dict[tuple[RedactedDocument, ...], RenderResult] = field(default_factory=dict)
+    """The output with the data of some documents, by those documents."""
     is_loaded: bool = False
     """Whether the result of discovery includes the part's documents and failures."""
     is_needed: bool = False
@@ -150,6 +152,7 @@ class Builds:
         self.needs = DiscoveryNeeds()
         self._referenced: set[tuple[str, str]] = set()
         self._data_links = {ANY_LINK}
+        self._parse_objects = cache(parse_objects)
 
     def add_needs(self, results: Iterable[RenderResult], objects: Iterable[ObjectHandle]) -> None:
         """Record what the results of a round and their GitOps objects need from other targets."""
@@ -190,7 +193,8 @@ class Builds:
         self._render([part for part in parts if self._must_render(part)])
         for part in parts:
             part.is_needed = self._is_wanted(part) or self._is_needed(part)
-        self._unredact([part for part in parts if part.is_loaded and self._is_referenced(part)])
+        referenced = [part for part in parts if part.is_loaded and self._is_referenced(part)]
+        self._restore_data(referenced, self._referenced)
         for build in outdated:
             build.result = self._build_result(build)
         return [build.result for build in builds if build.result]
@@ -326,17 +330,24 @@ class Builds:
 
     def _is_referenced(self, part: BuildPart) -> bool:
         """Return whether Flux or an operator reads data that the render cache has removed."""
-        if part.rendered is None:
-            return False
-        output = part.rendered.output
-        return output.has_operator_config or bool(output.redacted & self._referenced)
+        redacted = part.rendered.output.redacted if part.rendered else ()
+        return any(item.is_operator_config or item.objects & self._referenced for item in redacted)
 
-    def _unredact(self, parts: Iterable[BuildPart]) -> None:
-        pending = {part: part.rendered for part in parts if part.rendered and not part.unredacted}
+    def _restore_data(
+        self, parts: Sequence[BuildPart], names: Set[tuple[str, str]]
+    ) -> list[RenderResult]:
+        """Return the output of rendered parts, with the data of the named objects."""
+        wanted = {part: _list_wanted_documents(part, names) for part in parts}
+        requests = {
+            part: DataRequest(part.rendered.target, part.digest, documents)
+            for part, documents in wanted.items()
+            if part.rendered and documents not in part.restored
+        }
         with self._recorder.pause():
-            results = self._runner.render_unredacted([item.target for item in pending.values()])
-        for part, result in zip(pending, results, strict=True):
-            part.unredacted = result
+            results = self._runner.restore_data([*requests.values()])
+        for part, result in zip(requests, results, strict=True):
+            part.restored[wanted[part]] = result
+        return [part.restored[wanted[part]] for part in parts]
 
     def _build_result(self, build: Build) -> RenderResult:
         parts = build.parts
@@ -357,9 +368,10 @@ class Builds:
         )
 
     def _get_loaded(self, part: BuildPart) -> RenderResult:
-        result = part.unredacted if self._is_referenced(part) else part.rendered
-        assert result is not None
-        return result
+        if self._is_referenced(part):
+            return self._restore_data([part], self._referenced)[0]
+        assert part.rendered is not None
+        return part.rendered
 
     def parse_part(self, part: BuildPart) -> Sequence[ParsedFile]:
         """Return the documents of a part, without marking the part as loaded."""
@@ -399,32 +411,41 @@ class Builds:
             source_id = target.get_source_id(name)
             self.declarers[source_id] = part.key
             place = Place(target.file, source_id, str(target.route.ends))
-            parse = cache(partial(self._parse_objects, part, name))
             for index, outline in enumerate(outlines):
                 # A redacted text does not show an edit to data, and a ResourceSet has the inputs.
                 needs_part = outline.kind in DATA_KINDS or outline.kind == "ResourceSet"
                 part_digest = part.digest if needs_part else ""
                 key = f"{parent} {name} {outline.digest} {part_digest}"
                 namespace = outline.namespace or target.namespace or None
-                load = partial(self._load_object, parse, outline, index)
+                load = partial(self._load_object, part, name, outline, index)
                 yield ObjectHandle(outline, place, namespace, key, load)
 
-    def _parse_objects(self, part: BuildPart, name: str, needs_data: bool) -> list[GitOpsObject]:
+    def _load_object(
+        self, part: BuildPart, name: str, outline: ObjectOutline, index: int
+    ) -> GitOpsObject:
         self._render([part])
         result = part.rendered
-        if needs_data and result and result.redacted:
-            self._unredact([part])
-            result = part.unredacted
-        sources = [source for source in result.sources if source.name == name] if result else []
-        return parse_objects(sources[0]) if sources else []
-
-    def _load_object(
-        self, parse: Callable[[bool], Sequence[GitOpsObject]], outline: ObjectOutline, index: int
-    ) -> GitOpsObject:
-        objects = parse(outline.kind in DATA_KINDS and not outline.is_cluster_secret)
+        assert result is not None
+        if outline.kind in DATA_KINDS and not outline.is_cluster_secret and result.output.redacted:
+            # The objects that Flux reads share one result, so that the text is parsed once.
+            [result] = self._restore_data([part], {*self._referenced, (outline.kind, outline.name)})
+        source = next((source for source in result.sources if source.name == name), None)
+        objects = self._parse_objects(source) if source else []
         if index >= len(objects) or objects[index].kind != outline.kind:
             self._recorder.store.discard()
         return objects[index]
+
+
+def _list_wanted_documents(
+    part: BuildPart, names: Set[tuple[str, str]]
+) -> tuple[RedactedDocument, ...]:
+    """Return the redacted documents that have, or may have, a named object, or an operator's."""
+    redacted = part.rendered.output.redacted if part.rendered else ()
+    return tuple(
+        item
+        for item in redacted
+        if item.objects & names or item.is_operator_config or item.depends_on_variables
+    )
 
 
 def _identify_inputs(target: RenderTarget) -> tuple[object, ...]:

@@ -232,6 +232,44 @@ def build_flux():
     return fixed, variable, absent
 
 
+def build_flux_data():
+    """Builds generate the ConfigMaps of `valuesFrom` and `substituteFrom`."""
+
+    def format_kustomization(resources, name, namespace, **source):
+        options = {"disableNameSuffixHash": True}
+        generator = {"name": name, "namespace": namespace, "options": options, **source}
+        return json.dumps({"resources": resources, "configMapGenerator": [generator]})
+
+    def format_overrides(memory):
+        return format_config_map("overrides", "shop", {"values.yaml": format_values(memory)})
+
+    settings = {"substituteFrom": [{"kind": "ConfigMap", "name": "settings"}]}
+    values_from = [
+        {"kind": "Secret", "name": "not-in-git"},
+        {"kind": "ConfigMap", "name": "values"},
+        {"kind": "ConfigMap", "name": "overrides", "optional": True},
+    ]
+    fixed = chart("charts/web") | {
+        "clusters/prod/kustomization.yaml": format_kustomization(
+            ["source.yaml", "apps.yaml", "more.yaml"], "settings", "flux-system", envs=["vars.env"]
+        ),
+        "clusters/prod/source.yaml": GIT_REPOSITORY,
+        "clusters/prod/apps.yaml": flux_kustomization("apps", "apps", postBuild=settings),
+        "clusters/prod/more.yaml": flux_kustomization("more", "more"),
+        "apps/kustomization.yaml": format_kustomization(
+            ["from.yaml", "inline.yaml"], "values", "shop", files=["values.yaml"]
+        ),
+        "apps/from.yaml": helm_release("from", None, valuesFrom=values_from),
+        "apps/inline.yaml": helm_release("inline", "${MEMORY}"),
+        "more/limits.yaml": limit_range("1Gi"),
+    }
+    variable = {
+        "clusters/prod/vars.env": lambda memory: f"MEMORY={memory}\n",
+        "apps/values.yaml": format_values,
+    }
+    return fixed, variable, {"more/overrides.yaml": format_overrides}
+
+
 def build_flux_values(holder, values):
     """Return a Flux project with variables, whose release reads `values` from `app/sizes.yaml`."""
     kind = "Secret" if holder == "Secret" else "ConfigMap"
@@ -359,7 +397,7 @@ def build_own_deployer():
     return fixed, variable, {"charts/apps/templates/limits.yaml": limit_range}
 
 
-PROJECTS = [build_plain, build_helm, build_kustomize, build_argocd, build_flux]
+PROJECTS = [build_plain, build_helm, build_kustomize, build_argocd, build_flux, build_flux_data]
 UNUSUAL_PROJECTS = [build_computed, build_odd_files, build_own_source, build_own_deployer]
 
 

@@ -10,17 +10,18 @@ import json
 import logging
 from collections.abc import Collection, Iterable, Mapping
 
-from qoslint.core.fields import get_field
+from qoslint.core.fields import as_mapping, get_field
 from qoslint.core.system.cache import Cache
 from qoslint.renderers.secrets import iter_scalars
 from qoslint.renderers.target import RedactedDocument, RenderedText, RenderOutput
 from qoslint.rendering.render_cache import join_documents
 from qoslint.rendering.secret_references import RenderInputs, hide_document
-from qoslint.source.document import try_load_yaml
+from qoslint.source.document import load_yaml_cached, try_load_yaml
 from qoslint.source.syntax.stream import split_documents
 
 _LOGGER = logging.getLogger(__name__)
 
+_DIGEST_FIELD = "qoslint.dev/digest"
 _GENERATED_WORDS = frozenset(
     {"---", "{}", "[]", "null", "true", "false", "apiVersion", "v1", "kind", "ConfigMap", "Secret"}
     | {"metadata", "name", "namespace", "labels", "annotations", "data", "type", "Opaque"}
@@ -74,8 +75,17 @@ def extract_documents(
 
 
 def insert_documents(entry: RenderOutput, texts: Mapping[RedactedDocument, str]) -> RenderOutput:
-    """Return a cache entry with the given texts in place of its redacted documents."""
-    split = _split_texts(entry.texts, texts)
+    """Return a cache entry with the given texts in place of its redacted documents.
+
+    Each other ConfigMap gets its digest, so that an edit to it selects the pods that use it.
+    """
+    split = _split_texts(entry.texts, entry.redacted)
+    for document in entry.redacted:
+        if document.digest:
+            documents = split[document.text_name]
+            reduced = as_mapping(load_yaml_cached(documents[document.number]))
+            marked = json.dumps({**reduced, _DIGEST_FIELD: document.digest}, ensure_ascii=False)
+            documents[document.number] = f"{marked}\n"
     for document, text in texts.items():
         split[document.text_name][document.number] = text
     return entry._replace(

@@ -6,6 +6,7 @@ import hashlib
 import json
 import logging
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from functools import cached_property
 from itertools import zip_longest
 from typing import NamedTuple, TypeAlias
 
@@ -39,6 +40,7 @@ from qoslint.rendering.render_cache import (
 from qoslint.rendering.secret_references import RenderInputs
 from qoslint.rendering.shared_renders import RenderKey, SharedRenders
 from qoslint.source.document import Document, InvalidDocument, SourceMap
+from qoslint.source.files.attributes import has_git_crypt
 from qoslint.source.files.encoding import read_text
 from qoslint.source.files.recorder import Recorder
 from qoslint.source.syntax.loader import AliasBudget
@@ -263,6 +265,15 @@ class RenderRunner:
                 self._store(key, results[target.id])
         return results
 
+    def _may_be_decrypted(self, target: RenderTarget) -> bool:
+        # A release does not say which files its `valuesFrom` has read.
+        return self._is_secret(target) or (target.has_values_from and self._has_git_crypt)
+
+    @cached_property
+    def _has_git_crypt(self) -> bool:
+        with self._recorder.pause():
+            return has_git_crypt(self.context.tree)
+
     def _store(self, key: RenderKey, result: RenderResult) -> None:
         ancestors = self._source_map.iter_ancestors(result.target)
         entry = build_cache_entry(result, ancestors, self.context)
@@ -272,7 +283,7 @@ class RenderRunner:
             # The copied files may be newer than the files that were hashed for the key.
             if self.context.checkout.has_changed_files:
                 self._recorder.store.is_reliable = False
-            elif not self._is_secret(result.target):
+            elif not self._may_be_decrypted(result.target):
                 self._cache.put(key.id, data)
             return
         reason = "the failure may not recur" if result.errors else "it may contain secret data"

@@ -5,8 +5,10 @@ import json
 import textwrap
 
 import pytest
+from click.testing import CliRunner
 
 from qoslint.api import Project
+from qoslint.cli.main import cli
 from tests.project.builders import (
     GIT_REPOSITORY,
     URL,
@@ -204,12 +206,49 @@ def test_computed_config_map_is_rendered_again(repository, run):
     assert_no_value_is_cached(run)
 
 
-def test_heap_size_from_a_variable_counts_beside_a_config_map_that_flux_reads(repository, run):
+def test_release_is_not_cached_if_git_crypt_may_protect_its_values(repository, run):
+    files = build_generated() | {
+        ".gitattributes": "cluster/sizes.yaml filter=git-crypt\n",
+        "app/kustomization.yaml": format_kustomization(["web.yaml"]),
+        "cluster/sizes.yaml": format_config_map("sizes", "shop", {"values.yaml": VALUES}),
+        "charts/web/templates/pod.yaml": POD.replace(".Values.pin", ".Values.pin | upper"),
+    }
+    del files["app/sizes.yaml"]
+    repository.write(files)
+    assert list_memory_limits(run(Project.facts)[0]) == ["321Mi"]
+    assert not any(SHORT.upper() in file.read_text() for file in run.directory.iterdir())
+
+
+def format_java_deployment():
     deployment = json.loads(json_deployment("java"))
     [container] = deployment["spec"]["template"]["spec"]["containers"]
     container["envFrom"] = [{"configMapRef": {"name": "java"}}]
+    return json.dumps(deployment)
+
+
+@pytest.mark.parametrize("directory", ["app", "charts/web/templates"])
+def test_edit_to_another_config_map_selects_the_pod_that_uses_it(
+    repository, monkeypatch, directory
+):
+    resources = ["web.yaml", "sizes.yaml"]
+    if directory == "app":
+        resources += ["java.yaml", "options.yaml"]
+    options = format_config_map("java", "shop", {"MODE": "first"})
+    files = {
+        "app/kustomization.yaml": format_kustomization(resources),
+        f"{directory}/java.yaml": format_java_deployment(),
+        f"{directory}/options.yaml": options,
+    }
+    repository.write(build_written() | files).commit()
+    repository.write({f"{directory}/options.yaml": options.replace("first", "second")})
+    monkeypatch.chdir(repository.root)
+    report = json.loads(CliRunner().invoke(cli, ["check", "--since=HEAD", "--format=json"]).stdout)
+    assert "java" in [pod["name"] for pod in report["pods"]]
+
+
+def test_heap_size_from_a_variable_counts_beside_a_config_map_that_flux_reads(repository, run):
     resources = {
-        "java.yaml": json.dumps(deployment),
+        "java.yaml": format_java_deployment(),
         "options.yaml": format_config_map("java", "shop", {"JAVA_TOOL_OPTIONS": "-Xmx${HEAP:=1g}"}),
         "web.yaml": helm_release("web", None, valuesFrom=[VALUES_FROM]),
         "sizes.yaml": format_config_map("sizes", "shop", {"values.yaml": VALUES}),

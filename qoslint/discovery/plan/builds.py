@@ -329,8 +329,10 @@ class Builds:
         )
 
     def _is_referenced(self, part: BuildPart) -> bool:
-        """Return whether Flux or an operator reads data that the render cache has removed."""
+        """Return whether the output needs more than the render cache keeps of its data."""
         redacted = part.rendered.output.redacted if part.rendered else ()
+        if redacted and part.build.target.has_values_from:
+            return True  # An edit to the values may show only in the digest of a ConfigMap.
         return any(item.is_operator_config or item.objects & self._referenced for item in redacted)
 
     def _restore_data(

@@ -30,22 +30,22 @@ _GENERATED_WORDS = frozenset(
 
 
 def load_documents(
-    cache: Cache, key: str, wanted: Collection[RedactedDocument], inputs: RenderInputs
+    cache: Cache, key: str, secret: str, wanted: Collection[RedactedDocument], inputs: RenderInputs
 ) -> dict[RedactedDocument, str] | None:
     """Return the text of each wanted document of the render `key`, or None if one is missing."""
-    stored = cache.get(f"{key} documents") or {}
+    stored = cache.get(f"{key} documents", secret) or {}
     if not all(stored.get(document.id) for document in wanted):
         return None
     return {document: inputs.restore(*stored[document.id]) for document in wanted}
 
 
 def store_documents(
-    cache: Cache, key: str, texts: Mapping[RedactedDocument, str], inputs: RenderInputs
+    cache: Cache, key: str, secret: str, texts: Mapping[RedactedDocument, str], inputs: RenderInputs
 ) -> None:
     """Add documents to those of the render `key`, provided that the render itself is cached."""
-    stored = cache.get(f"{key} documents") or {}
+    stored = cache.get(f"{key} documents", secret) or {}
     new = {document: text for document, text in texts.items() if document.id not in stored}
-    entry = cache.get(key) if new else None
+    entry = cache.get(key, secret) if new else None
     if entry is None:
         return
     cached_text = json.dumps(entry)
@@ -56,7 +56,7 @@ def store_documents(
         if stored[document.id] is None:
             titles = ", ".join(map(" ".join, sorted(document.objects)))
             _LOGGER.debug("not caching %s: it has text that no input has", titles)
-    cache.put(f"{key} documents", stored)
+    cache.put(f"{key} documents", stored, secret)
 
 
 def _list_names(document: str) -> list[str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Literal, NamedTuple, TypeAlias
 
 from qoslint.core.results.findings import FieldPart, Location
@@ -67,16 +67,6 @@ class CachedSourceMap:
         """Return the target whose output contains the document, if any."""
         text_ref = self._text_refs.get(document.source.id)
         return text_ref.target if text_ref else None
-
-    def iter_ancestors(self, target: RenderTarget) -> Iterator[RenderTarget]:
-        """Yield the target that has rendered the deployer of `target`, and so on upward."""
-        seen = set()
-        while target.declared_by and (text_ref := self._text_refs.get(target.declared_by[0])):
-            target = text_ref.target
-            if target.id in seen:  # An Application can deploy itself.
-                return
-            seen.add(target.id)
-            yield target
 
     def locate(self, queries: Sequence[LocationQuery]) -> Sequence[Location]:
         """Return the location to edit for each field, and cache the new locations."""

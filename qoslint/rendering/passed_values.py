@@ -1,12 +1,13 @@
-"""The values that a deployer passes to a render, and those that come from a ConfigMap or Secret.
+"""The values that a deployer passes to a render, which may be the data of a ConfigMap or Secret.
 
-Flux passes such values with `valuesFrom`, or substitutes them in the HelmRelease or Kustomization
-that declares the target. They are then in no input file of the render, but in the target itself.
+Flux passes such data with `valuesFrom`, or substitutes them in the HelmRelease or Kustomization
+that declares the target. It is then in no input file of the render, but in the target itself.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+import json
+from collections.abc import Iterator
 from contextlib import suppress
 
 from qoslint.core.span import walk_fields
@@ -29,26 +30,22 @@ def format_passed_values(target: RenderTarget) -> str:
 
 def has_secret_values(target: RenderTarget) -> bool:
     """Return whether a release gets values from a Secret that qoslint can read."""
-    return any(source.holder_kind == "Secret" for source in _list_values_sources(target))
+    return any(source.is_from_secret for source in _list_values_sources(target))
 
 
-def find_private_values(target: RenderTarget, ancestors: Iterable[RenderTarget]) -> set[str]:
-    """Return the passed values that are from `valuesFrom` or from a Flux variable.
+def derive_cache_secret(target: RenderTarget) -> str:
+    """Return the secret that seals a target's output in the cache; "" if it is passed nothing.
 
-    `ancestors` are the target that renders the deployer of `target`, and so on upward.
+    A template can repeat a value in any form, such as in a URL, so no search would find them all.
+    The cache key covers this text, but cannot be inverted to it.
     """
-    inherited: set[str] = set()
-    for ancestor in ancestors:
-        inherited.update(filter(None, (ancestor.substitution.variables or {}).values()))
-        inherited.update(_iter_values_from(ancestor))
-    passed = format_passed_values(target) if inherited else ""
-    return {*_iter_values_from(target), *(value for value in inherited if value in passed)}
-
-
-def _iter_values_from(target: RenderTarget) -> Iterator[str]:
+    spec = target.spec
+    passed: list[object] = [*target.post_renderers]
+    if isinstance(spec, Overlay):
+        passed += spec.additions.items()
     for source in _list_values_sources(target):
-        if source.holder_kind:
-            yield from _iter_helm_values(source)
+        passed.append(source.text if isinstance(source, ValuesLayer) else source.value)
+    return json.dumps(passed, default=dict) if passed else ""
 
 
 def _list_values_sources(target: RenderTarget) -> list[ValuesLayer | HelmParameter]:

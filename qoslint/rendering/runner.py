@@ -30,6 +30,7 @@ from qoslint.rendering.document_cache import (
     store_documents,
 )
 from qoslint.rendering.location_cache import CachedSourceMap
+from qoslint.rendering.passed_values import derive_cache_secret
 from qoslint.rendering.post_rendering import parse_output
 from qoslint.rendering.render_cache import (
     build_cache_entry,
@@ -153,7 +154,7 @@ class RenderRunner:
 
     def _load_entry(self, key: str, target: RenderTarget) -> bool:
         """Return whether there is an entry, in memory or else in the cache."""
-        if key not in self._entries and (data := self._cache.get(key)):
+        if key not in self._entries and (data := self._cache.get(key, derive_cache_secret(target))):
             self._entries[key] = decode_cache_entry(data, target, self._read_input)
         return key in self._entries
 
@@ -175,7 +176,8 @@ class RenderRunner:
         """Return the entry with the wanted documents, if the cache has them all."""
         entry = self._entries[key.id]
         inputs = RenderInputs(request.target, entry.inputs, self._read_input)
-        texts = load_documents(self._cache, key.id, request.wanted, inputs)
+        secret = derive_cache_secret(request.target)
+        texts = load_documents(self._cache, key.id, secret, request.wanted, inputs)
         return None if texts is None else insert_documents(entry, texts)
 
     def _take_documents(self, key: RenderKey, request: DataRequest) -> RenderOutput:
@@ -186,7 +188,8 @@ class RenderRunner:
             return fresh
         if not self.context.checkout.has_changed_files:
             inputs = RenderInputs(request.target, entry.inputs, self._read_input)
-            store_documents(self._cache, key.id, texts, inputs)
+            secret = derive_cache_secret(request.target)
+            store_documents(self._cache, key.id, secret, texts, inputs)
         return insert_documents(entry, texts)
 
     def find_releases(self, targets: Sequence[RenderTarget]) -> list[RenderedRelease | None]:
@@ -275,8 +278,7 @@ class RenderRunner:
             return has_git_crypt(self.context.tree)
 
     def _store(self, key: RenderKey, result: RenderResult) -> None:
-        ancestors = self._source_map.iter_ancestors(result.target)
-        entry = build_cache_entry(result, ancestors, self.context)
+        entry = build_cache_entry(result, self.context)
         if entry is not None:
             data = encode_cache_entry(entry)
             self._entries[key.id] = decode_cache_entry(data, result.target, self._read_input)
@@ -284,7 +286,7 @@ class RenderRunner:
             if self.context.checkout.has_changed_files:
                 self._recorder.store.is_reliable = False
             elif not self._may_be_decrypted(result.target):
-                self._cache.put(key.id, data)
+                self._cache.put(key.id, data, derive_cache_secret(result.target))
             return
         reason = "the failure may not recur" if result.errors else "it may contain secret data"
         _LOGGER.debug("not caching %s: %s", result.target.name, reason)

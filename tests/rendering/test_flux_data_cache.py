@@ -2,6 +2,7 @@
 
 import base64
 import json
+import re
 import textwrap
 
 import pytest
@@ -148,8 +149,9 @@ def list_memory_limits(facts):
 def assert_no_value_is_cached(run):
     cached = "".join(file.read_text() for file in run.directory.iterdir())
     assert "HelmRelease" in cached or "Pod" in cached
-    for value in (CANARY, SHORT, base64.b64encode(CANARY.encode()).decode()[:-4]):
+    for value in (CANARY, CANARY.upper(), base64.b64encode(CANARY.encode()).decode()[:-4]):
         assert value not in cached
+    assert not re.search(rf"\b{SHORT}\b(?![+/=])", cached)  # Base64 can have it by chance.
 
 
 @pytest.mark.parametrize("layout", LAYOUTS)
@@ -180,15 +182,16 @@ def test_release_with_values_of_a_generated_secret_is_the_only_render(repository
 
 @pytest.mark.parametrize(
     "action",
-    [".Values.password | b64enc", "fail .Values.password", "fail .Values.pin"],
+    [".Values.password | b64enc", ".Values.password | upper", "fail .Values.password"],
 )
-def test_value_in_another_form_or_in_an_error_is_not_cached(repository, run, action):
+@pytest.mark.parametrize("layout", ["generator", "variable in values"])
+def test_value_in_another_form_or_in_an_error_is_not_readable(repository, run, layout, action):
     template = POD.replace(".Values.password", action)
-    repository.write(build_generated() | {"charts/web/templates/pod.yaml": template})
+    repository.write(LAYOUTS[layout] | {"charts/web/templates/pod.yaml": template})
     first, _ = run()
     second, started = run()
     assert second == first
-    assert started > 0
+    assert bool(started) is action.startswith("fail")
     assert_no_value_is_cached(run)
 
 
@@ -216,7 +219,7 @@ def test_release_is_not_cached_if_git_crypt_may_protect_its_values(repository, r
     del files["app/sizes.yaml"]
     repository.write(files)
     assert list_memory_limits(run(Project.facts)[0]) == ["321Mi"]
-    assert not any(SHORT.upper() in file.read_text() for file in run.directory.iterdir())
+    assert run(Project.facts)[1] > 0
 
 
 def format_java_deployment():

@@ -3,10 +3,14 @@
 Each file holds a SHA-256 checksum on its first line, followed by the value. An entry that fails
 its checksum, is too large or belongs to another user is a cache miss. An unusable cache directory
 never fails a run.
+
+A value can be sealed with a secret, which is not stored. Only a run that has that secret again can
+read it.
 """
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import hashlib
 import json
@@ -32,6 +36,7 @@ ENTRY_NAME = r"[0-9a-f]{64}\.json|qoslint-new-\w+"
 
 _SUFFIX = ".json"
 _HOUR = 3600
+_SALT_BYTES = 16
 _OPEN_FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
 
@@ -56,24 +61,28 @@ class Cache:
         """Whether it has a directory."""
         return self._directory is not None
 
-    def get(self, key: str) -> CachedJson:
-        """Return the cached value, or None if it is missing or unreadable."""
+    def get(self, key: str, secret: str = "") -> CachedJson:
+        """Return the cached value, or None if it is missing, unreadable or has another secret."""
         if self._directory is None:
             return None
         try:
             entry = _read_entry(self._entry_path(self._directory, key))
             checksum, _, content = entry.partition(b"\n")
-            return json.loads(content) if checksum == _compute_checksum(key, content) else None
+            if checksum != _compute_checksum(key, content):
+                return None
+            return json.loads(_unseal(content, secret) if secret else content)
         except (OSError, ValueError, RecursionError):
             return None
 
-    def put(self, key: str, value: object) -> None:
+    def put(self, key: str, value: object, secret: str = "") -> None:
         """Store a JSON value atomically; skip it if it is too large or cannot be written."""
         if self._directory is None:
             return
         content = json.dumps(value, ensure_ascii=False, separators=(",", ":")).encode(
             "utf-8", "surrogatepass"
         )
+        if secret:
+            content = _seal(content, secret)
         content = _compute_checksum(key, content) + b"\n" + content
         if len(content) > MAX_FILE_BYTES:
             return
@@ -102,6 +111,24 @@ NO_CACHE = Cache()
 def _compute_checksum(key: str, content: bytes) -> bytes:
     # Including the key also detects an intact entry under the wrong name.
     return hashlib.sha256(key.encode() + b"\0" + content).hexdigest().encode()
+
+
+def _seal(content: bytes, secret: str) -> bytes:
+    # The salt keeps two entries with the same secret from sharing a keystream.
+    salt = os.urandom(_SALT_BYTES)
+    return base64.b64encode(salt + _apply_keystream(content, salt, secret))
+
+
+def _unseal(sealed: bytes, secret: str) -> bytes:
+    content = base64.b64decode(sealed)
+    return _apply_keystream(content[_SALT_BYTES:], content[:_SALT_BYTES], secret)
+
+
+def _apply_keystream(content: bytes, salt: bytes, secret: str) -> bytes:
+    """Encrypt or decrypt with SHAKE256 (FIPS 202) as a stream cipher."""
+    seed = salt + secret.encode("utf-8", "surrogatepass")
+    keystream = hashlib.shake_256(seed).digest(len(content))
+    return (int.from_bytes(content) ^ int.from_bytes(keystream)).to_bytes(len(content))
 
 
 def _read_entry(path: Path) -> bytes:

@@ -110,3 +110,14 @@ def test_entry_of_another_key_is_a_miss(tmp_path):
     [second] = set(tmp_path.iterdir()) - {first}
     first.replace(second)
     assert store.get("b") is None
+
+
+def test_a_sealed_value_needs_its_secret(tmp_path):
+    cache, value = Cache(tmp_path), {"password": "correct horse"}
+    cache.put("key", value, "secret")
+    [file] = tmp_path.iterdir()
+    first = file.read_text()
+    assert "horse" not in first
+    assert [cache.get("key", secret) for secret in ("secret", "other", "")] == [value, None, None]
+    cache.put("key", value, "secret")
+    assert file.read_text() != first

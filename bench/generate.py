@@ -160,6 +160,25 @@ spec:
   destination: {{name: cluster-{cluster}, namespace: team-{number}}}
 """
 
+_APPLICATION_SET = """\
+apiVersion: argoproj.io/v1alpha1
+kind: ApplicationSet
+metadata: {{name: team-{number}, namespace: argocd}}
+spec:
+  goTemplate: true
+  generators:
+    - git:
+        repoURL: https://git.example/fleet
+        revision: HEAD
+        directories: [{{path: "teams/{number}/*"}}]
+  template:
+    metadata: {{name: "team-{number}-{{{{.path.basename}}}}"}}
+    spec:
+      project: default
+      source: {{repoURL: "https://git.example/fleet", path: "{{{{.path.path}}}}"}}
+      destination: {{name: in-cluster, namespace: team-{number}}}
+"""
+
 _FLUX_KUSTOMIZATION = """\
 apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
@@ -375,4 +394,29 @@ def generate_fleet(overlays: int, charts: int, clusters: int = 20) -> dict[str, 
         files[f"apps/{number}.yaml"] = _APPLICATION.format(
             number=number, path=path, cluster=number % clusters
         )
+    return files
+
+
+def generate_application_sets(count: int) -> dict[str, str]:
+    """Return ApplicationSets whose directory generators find three kustomizations each."""
+    files = {}
+    for number in range(count):
+        files[f"argocd/team-{number}.yaml"] = _APPLICATION_SET.format(number=number)
+        for name in ("app-0", "app-1", "app-2"):
+            directory = f"teams/{number}/{name}"
+            deployment = _BASE.format(name=name).replace("100m", "100m, memory: 64Mi")
+            files[f"{directory}/deployment.yaml"] = deployment
+            files[f"{directory}/kustomization.yaml"] = "resources: [deployment.yaml]\n"
+    return files
+
+
+def generate_unrelated_files(count: int) -> dict[str, str]:
+    """Return as many YAML files of another program as Markdown files, ten in each directory."""
+    files = {}
+    for number in range(count):
+        stem = f"catalog/{number // 1000}/{number // 10}/item-{number}"
+        if number % 2:
+            files[f"{stem}.md"] = f"# Item {number}\n"
+        else:
+            files[f"{stem}.yaml"] = f"title: Item {number}\nowner: team-{number % 30}\n"
     return files

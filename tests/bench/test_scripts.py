@@ -30,6 +30,7 @@ RUNS = {
         "--count=1 --path=qoslint/k8s/api/qos.py -- -n0 tests/k8s/api/test_qos.py",
         r"of 1 mutants survived",
     ),
+    "paired": ("--rounds=1 {qoslint} {shop} -- check --since HEAD^", r"with the same output"),
     "right_sizing": ("{shop}", r"\d resized\n"),
     "run": (
         "--scale=0.01 --only quotas storage-quotas nodes charts fleet corpus",
@@ -38,6 +39,7 @@ RUNS = {
     "selection": ("{shop} --paths=1", r"pods, same"),
     "slips": ("{overlays} --cluster={commands} --count=1 --qoslint={qoslint}", r"error"),
     "snapshot": ("{control_plane} --workloads=2 --runs=1", r"with the snapshot"),
+    "unrelated_files": ("--sets=1 --files=4 --rounds=1", r"ratio .* the same output"),
 }
 """The arguments of each benchmark, and a pattern for its result."""
 

@@ -42,21 +42,21 @@ def _load_table() -> Mapping[Role, Any]:
 
 @cache
 def _compile_directories(roles: tuple[Role, ...]) -> re.Pattern[str]:
-    """Return a pattern with one named group for each role."""
+    """Return a pattern with one named group for each role, for a path with a leading slash."""
     groups = []
     for role in roles:
         names = "|".join(map(re.escape, _load_table()[role]["directories"]))
         groups.append(f"(?P<{role}>{names})")
-    return re.compile(rf"(?:^|/)[._]?(?:{'|'.join(groups)})(?=/)")
+    return re.compile(rf"/[._]?(?:{'|'.join(groups)})(?=/)")
 
 
 def find_directory_role(file: str, roles: tuple[Role, ...]) -> PathRole | None:
     """Return the outermost directory of a file that has one of the roles, or None."""
-    match = _compile_directories(roles).search(file)
+    match = _compile_directories(roles).search(f"/{file}")
     if match is None:
         return None
     role = next(role for role in roles if match[role])
-    return PathRole(role, _load_table()[role]["reason"], file[: match.end()])
+    return PathRole(role, _load_table()[role]["reason"], file[: match.end() - 1])
 
 
 def find_ambiguous_role(directory: str) -> PathRole | None:

@@ -9,7 +9,11 @@ import pytest
 
 from qoslint.core.package_data import find_data_dir
 from qoslint.core.schema import validate_json
-from qoslint.discovery.inference.other_tools import CheckedInput, find_tool_files
+from qoslint.discovery.inference.other_tools import (
+    CheckedInput,
+    find_tool_files,
+    search_tool_candidates,
+)
 from qoslint.renderers.parsing import ParsedFile
 from qoslint.renderers.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.renderers.target import RenderTarget
@@ -49,7 +53,7 @@ def find(repository):
         )
         checked = CheckedInput(tree, targets, {"top", "app"}, list(files))
         parsed = dict.fromkeys(files, ParsedFile())
-        return find_tool_files(parsed, checked)
+        return find_tool_files(search_tool_candidates(files, tree), parsed, checked)
 
     return run
 

@@ -168,7 +168,7 @@ def build_default_name(cluster: str) -> str:
 
 def is_default_name(file: str) -> bool:
     """Return whether a path has the default name of a snapshot."""
-    return _DEFAULT_NAME.fullmatch(posixpath.basename(file)) is not None
+    return _DEFAULT_NAME.fullmatch(file.rpartition("/")[2]) is not None
 
 
 def read_default_snapshots(root: Path, directory: str) -> tuple[list[Snapshot], list[Gap]]:

@@ -15,7 +15,7 @@ from qoslint.core.results.gaps import GapCause
 from qoslint.core.serialization import register_types
 from qoslint.core.span import walk_fields
 from qoslint.discovery import patches
-from qoslint.gitops.releases.file_names import FLEET_FILES, HELMFILE, has_helmfile_content
+from qoslint.gitops.releases.file_names import FLEET_FILES, has_helmfile_content, is_helmfile_name
 from qoslint.renderers.kustomize import references
 from qoslint.renderers.kustomize.references import (
     ReferencedFiles,
@@ -168,9 +168,9 @@ def read_layout(tree: RecordingTree, candidates: Iterable[str]) -> RepositoryLay
         if name == CHART_FILE:
             if chart := get_row(_outline_chart, path):
                 charts[directory] = chart
-        elif name in KUSTOMIZATION_FILE_NAMES and not HELMFILE.search(path):
+        elif name in KUSTOMIZATION_FILE_NAMES and not is_helmfile_name(path):
             outlines[path] = get_row(_outline_kustomization, path)
-        elif (name in FLEET_FILES or HELMFILE.search(path)) and read_text(tree, path):
+        elif (name in FLEET_FILES or is_helmfile_name(path)) and read_text(tree, path):
             release_files.append(path)
         elif name in _POLICY_TEST_FILES:
             test_inputs.update(get_row(_list_test_inputs, path))
@@ -196,7 +196,7 @@ def read_layout(tree: RecordingTree, candidates: Iterable[str]) -> RepositoryLay
 
 
 def _may_be_renamed_helmfile(path: str, layout: RepositoryLayout) -> bool:
-    is_named = HELMFILE.search(path) or _VALUES_FILE.fullmatch(posixpath.basename(path))
+    is_named = is_helmfile_name(path) or _VALUES_FILE.fullmatch(posixpath.basename(path))
     return not (is_named or classify_by_path(path, layout))
 
 
@@ -252,7 +252,7 @@ def read_kustomization(tree: WorkTree, path: str) -> ParsedFile | None:
 
 def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | GapCause | None:
     """Return the role that a file's path implies, or None if only its content matters."""
-    name = posixpath.basename(path)
+    name = path.rpartition("/")[2]
     if name in _CONFIG_FILES:
         return UnreadReason.CONFIG
     if path in layout.references.patches:

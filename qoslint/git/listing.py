@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Mapping
+from functools import lru_cache
 from typing import NamedTuple
 
 from qoslint.core.errors import UsageError
@@ -49,14 +50,12 @@ MAX_REVISION_BYTES = 2 << 30
 REGULAR_MODES = ("100644", "100755", "100664")
 SYMLINK_MODE = "120000"
 SUBMODULE_MODE = "160000"
-_SKIP_WORKTREE_TAG = b"S "
+_FILE_MODES = (*REGULAR_MODES, SYMLINK_MODE)
+_SKIP_WORKTREE_TAG = "S "
 """The prefix of `git ls-files -t` for a file with the `skip-worktree` bit."""
 _UNSAFE_NAME = re.compile(r"/(?:\.{0,2}|\.git[. ]*)/", re.IGNORECASE)
-_LINE = re.compile(
-    rb"(?P<tag>\w )?(?P<mode>\d{6}) (?:\w+ )?(?P<id>[0-9a-f]{40,})(?: [0-3])?\t(?P<path>.+)",
-    re.DOTALL,
-)
-"""A line of `git ls-tree` or of `git ls-files --stage`."""
+_LINE = re.compile(r"(?<![^\0])(\w )?(\d{6}) (?:\w{1,6} )?([0-9a-f]{40,})(?: [0-3])?\t([^\0]+)")
+"""The tag, mode, id and path in a line of `git ls-tree -z` or of `git ls-files -z --stage`."""
 
 
 class RevisionListing(NamedTuple):
@@ -95,10 +94,10 @@ def list_revision(reader: BlobReader, commit: Commit) -> RevisionListing:
     return _build_listing(reader, entries, f"revision {commit.name}")
 
 
-def _read_index_entries(git: Git) -> dict[str, GitTreeEntry]:
+def _read_index_entries(git: Git) -> Mapping[str, GitTreeEntry]:
     """Apply the staged changes to HEAD, which leaves out intent-to-add entries."""
     head = resolve_head(git)
-    entries = _read_tree_entries(git, head)
+    entries = dict(_read_tree_entries(git, head))
     for change in iter_staged_changes(git, head):
         entries.pop(change.path, None)
         if change.id is not None:
@@ -114,7 +113,7 @@ def list_sparse_exclusions(
     Return None if the checkout is not sparse.
     """
     output = worktree_files.index
-    if not output.startswith(_SKIP_WORKTREE_TAG) and b"\0" + _SKIP_WORKTREE_TAG not in output:
+    if f"\0{_SKIP_WORKTREE_TAG}".encode() not in b"\0" + output:
         return None
     entries = _parse_entries(output)
     # A skipped file that exists anyway is read from the work tree.
@@ -142,34 +141,31 @@ def list_work_tree_submodules(git: Git, worktree_files: WorktreeFiles) -> dict[s
     return commits
 
 
-def read_index(git: Git) -> dict[str, GitTreeEntry]:
+def read_index(git: Git) -> Mapping[str, GitTreeEntry]:
     """Return the entries of the index by path, including those of `git add --intent-to-add`."""
     return _parse_entries(run_git(git, "ls-files", "-z", "--stage"))
 
 
-def _read_tree_entries(git: Git, commit: Commit) -> dict[str, GitTreeEntry]:
+def _read_tree_entries(git: Git, commit: Commit) -> Mapping[str, GitTreeEntry]:
     return _parse_entries(run_git(git, "ls-tree", "-r", "-z", "--full-tree", commit.id))
 
 
-def _parse_entries(output: bytes) -> dict[str, GitTreeEntry]:
-    matches = map(_LINE.fullmatch, output.split(b"\0"))
+@lru_cache(maxsize=1)  # The hook lists HEAD as the base, and again to apply the staged changes.
+def _parse_entries(output: bytes) -> Mapping[str, GitTreeEntry]:
     return {
-        os.fsdecode(match["path"]): GitTreeEntry(
-            match["mode"].decode(), match["id"].decode(), match["tag"] == _SKIP_WORKTREE_TAG
-        )
-        for match in matches
-        if match
+        path: GitTreeEntry(mode, object_id, tag == _SKIP_WORKTREE_TAG)
+        for tag, mode, object_id, path in _LINE.findall(os.fsdecode(output))
     }
 
 
 def _build_listing(
-    reader: BlobReader, entries: dict[str, GitTreeEntry], name: str
+    reader: BlobReader, entries: Mapping[str, GitTreeEntry], name: str
 ) -> RevisionListing:
     """Look up blob sizes and enforce the limits. `name` is the subject of the error."""
     regular = {
         path: entry.id
         for path, entry in entries.items()
-        if entry.mode in (*REGULAR_MODES, SYMLINK_MODE) and _is_safe_path(path)
+        if entry.mode in _FILE_MODES and _is_safe_path(path)
     }
     sizes = reader.find_sizes(regular.values())
     if reader.missing:  # One download is much faster than one for each file that is read.

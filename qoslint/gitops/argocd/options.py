@@ -20,6 +20,7 @@ RESTRICTION_HELP = (
 NEW_FILE_GLOBBING = "globbing"
 """The `files` of git generators are doublestar patterns, not Git pathspecs."""
 
+_SEARCHED_SUFFIXES = (*MANIFEST_SUFFIXES, ".tf", ".env")
 _PATTERNS = {
     LOAD_RESTRICTOR_NONE: re.compile(
         r"^[^#\n]{0,200}[bB]uildOptions[^#]{0,300}?"
@@ -37,7 +38,7 @@ _PATTERNS = {
 
 def is_searched_for_options(file: str) -> bool:
     """Return whether a file is YAML, JSON, Terraform or `.env`, and so may set an option."""
-    return file.endswith((*MANIFEST_SUFFIXES, ".tf", ".env"))
+    return file.endswith(_SEARCHED_SUFFIXES)
 
 
 def has_argocd_option(text: str, option: str) -> bool:

@@ -2,16 +2,20 @@
 
 import re
 
-HELMFILE = re.compile(r"(?:^|/)(?:helmfile|helmfile\.d/[^/]+)\.ya?ml(?:\.gotmpl)?$")
-
 EXEC_FETCH_COMMAND = "qoslint fetch --allow-exec"
 """The command that downloads the charts of a templated helmfile."""
 
 FLEET_FILES = ("fleet.yaml", "fleet.yml")
 
+_HELMFILE_NAME = re.compile(r"/(?:helmfile|helmfile\.d/[^/]+)\.ya?ml(?:\.gotmpl)?$")
 _HELMFILE_KEY = re.compile(r"^(?:releases|helmfiles):", re.MULTILINE)
 _HELMFILE_EVIDENCE = re.compile(r"[ {]chart: *+\S|^(?:helmDefaults|helmfiles):", re.MULTILINE)
 _KIND = re.compile(r"^kind:", re.MULTILINE)
+
+
+def is_helmfile_name(path: str) -> bool:
+    """Return whether helmfile reads a file with this path by default."""
+    return _HELMFILE_NAME.search(f"/{path}") is not None
 
 
 def is_manifest(text: str) -> bool:

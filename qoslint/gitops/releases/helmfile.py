@@ -39,7 +39,7 @@ from qoslint.gitops.objects import (
     UnresolvedTargetError,
     collect_layers,
 )
-from qoslint.gitops.releases.file_names import HELMFILE
+from qoslint.gitops.releases.file_names import is_helmfile_name
 from qoslint.gitops.releases.helmfile_build import (
     DEFAULT_ENVIRONMENT,
     BuiltHelmfile,
@@ -132,7 +132,7 @@ class HelmfileResolver:
                 self.resolved_files.add(file)
                 yield replace(error.unresolved, name=f"helmfile {file}")
             # A helmfile with the usual name gets the notice about other tools instead.
-            if file not in self.resolved_files and not HELMFILE.search(file):
+            if file not in self.resolved_files and not is_helmfile_name(file):
                 message = "it is templated, invalid or has selectors"
                 yield UnresolvedTarget(f"helmfile {file}", file, message, needs_program=True)
 
@@ -140,7 +140,7 @@ class HelmfileResolver:
         """Omit the fragments that other helmfiles include, and put parents before children."""
         included = {path for file in files for path in self._list_references(file)}
         roots = [file for file in files if file not in included]
-        children = [file for file in files if file in included and HELMFILE.search(file)]
+        children = [file for file in files if file in included and is_helmfile_name(file)]
         return [*roots, *children] or list(files)
 
     def _list_references(self, file: str) -> list[str]:

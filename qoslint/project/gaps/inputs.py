@@ -16,7 +16,7 @@ from qoslint.discovery.inference.variants import is_production
 from qoslint.discovery.layout import CHART_FILE
 from qoslint.discovery.result import Discovery
 from qoslint.discovery.targets import TargetStatus
-from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, HELMFILE
+from qoslint.gitops.releases.file_names import EXEC_FETCH_COMMAND, is_helmfile_name
 from qoslint.remote.references import FETCH_COMMAND
 from qoslint.remote.store import FetchFailure
 from qoslint.renderers.records import ChartSpec, Overlay
@@ -203,7 +203,7 @@ def iter_output_gaps(selected: Discovery) -> Iterator[Gap]:
 def iter_file_gaps(selected: Discovery, whole: Discovery, tree: WorkTree) -> Iterator[Gap]:
     """Yield a gap for each selected file that was not fully read, those for production first."""
     tool_files = selected.not_understood.get(GapCause.OTHER_TOOL, ())
-    helmfiles = {posixpath.dirname(file): file for file in filter(HELMFILE.search, tool_files)}
+    helmfiles = {posixpath.dirname(file): file for file in filter(is_helmfile_name, tool_files)}
     failed_helmfiles = _find_failed_helmfiles(whole)
     failures = {failure.gap_key: failure for failure in reversed(selected.invalid)}
     for reason, files in selected.not_understood.items():
@@ -255,7 +255,7 @@ def _find_failed_helmfiles(discovery: Discovery) -> set[str]:
     """Return the directories of the helmfiles that could not be evaluated."""
     directories = set()
     for target in discovery.plan.unrendered:
-        if not (target.definition or target.is_remote) and HELMFILE.search(target.files[-1]):
+        if not (target.definition or target.is_remote) and is_helmfile_name(target.files[-1]):
             directories.add(posixpath.dirname(target.files[-1]))
     return directories
 
@@ -271,7 +271,7 @@ def _attribute_to_tool(gap: Gap, tool_file: str, discovery: Discovery) -> Gap:
         arguments={**gap.arguments, "tools": tool.tool},
         setting=tool.setting,
         # The entry of a helmfile covers the charts that it may render.
-        inputs=templates if HELMFILE.search(gap.subject) else (),
+        inputs=templates if is_helmfile_name(gap.subject) else (),
     )
 
 

@@ -68,4 +68,13 @@ def _compile_patterns(*patterns: str) -> Callable[[str], bool]:
     from pathspec import GitIgnoreSpec  # A run that reads only named files does not need it.
 
     # Both revisions of a comparison ask about the same files.
-    return lru_cache(maxsize=100_000)(GitIgnoreSpec.from_lines(patterns).match_file)
+    matches = lru_cache(maxsize=100_000)(GitIgnoreSpec.from_lines(patterns).match_file)
+    if not all(pattern.endswith("/") for pattern in patterns):
+        return matches
+
+    def matches_directory(path: str) -> bool:
+        """Ask about one name for all files of a directory, which the patterns cannot tell apart."""
+        directory, slash, name = path.rpartition("/")
+        return matches(f"{directory}{slash}file" if name else path)
+
+    return matches_directory

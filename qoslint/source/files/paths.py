@@ -66,7 +66,12 @@ def iter_parents(file: str) -> Iterator[str]:
 
 def find_enclosing(file: str, directories: Container[str]) -> str | None:
     """Return the innermost of the `directories` that contains `file`, or None. "" is the root."""
-    return next((parent for parent in iter_parents(file) if parent in directories), None)
+    directory = file
+    while directory:  # This runs for every file, and `iter_parents` takes three times as long.
+        directory = directory.rpartition("/")[0]
+        if directory in directories:
+            return directory
+    return None
 
 
 @lru_cache(maxsize=20_000)  # The inputs of many targets are the same files.

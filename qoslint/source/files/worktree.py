@@ -79,7 +79,7 @@ def _walk_known_files(
         path, size = files[index]
         if not path.startswith(prefix):
             return
-        if GIT_DIRECTORY not in path[len(prefix) :].split("/"):
+        if GIT_DIRECTORY not in path or GIT_DIRECTORY not in path[len(prefix) :].split("/"):
             yield path, size
 
 
@@ -465,8 +465,11 @@ class WorkTree:
                 return
             alias_prefix, real_prefix = _to_prefix(alias), _to_prefix(real)
             items = list(self._walk_directory(real))
-            for item in items:
-                yield item._replace(path=alias_prefix + item.path.removeprefix(real_prefix))
+            if alias == real:
+                yield from items
+            else:
+                for item in items:
+                    yield item._replace(path=alias_prefix + item.path.removeprefix(real_prefix))
 
             links = self._directory_links[real]
             if followed:
@@ -699,13 +702,14 @@ def _is_loop(target: str, links: Iterable[str]) -> bool:
 
 
 def _classify_file(path: str, size: int) -> ManifestFile | SkippedFile:
-    *directories, name = path.split("/")
-    if name == GIT_DIRECTORY or GIT_DIRECTORY in directories:
+    names = path.split("/")
+    name = names[-1]
+    if GIT_DIRECTORY in names:
         return SkippedFile(path, SkipReason.GIT)
     if name not in _MANIFEST_NAMES and not name.lower().endswith(MANIFEST_SUFFIXES):
         return SkippedFile(path, SkipReason.NOT_YAML)
     if size > MAX_FILE_BYTES:
         return SkippedFile(path, SkipReason.TOO_LARGE)
-    if len(directories) > MAX_DIRECTORY_DEPTH:
+    if len(names) - 1 > MAX_DIRECTORY_DEPTH:
         return SkippedFile(path, SkipReason.TOO_DEEP)
     return ManifestFile(path, size)

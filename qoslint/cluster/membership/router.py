@@ -280,6 +280,8 @@ class ClusterRouter:
 
     def _match_start(self, route: Route) -> set[str]:
         """Return the clusters that list the file at which a route starts."""
+        if not self._by_path:
+            return set()
         names = set()
         for path in (route.file, *iter_parents(route.file), "."):
             for spec in self._by_path.get(path, ()):
@@ -301,7 +303,7 @@ class ClusterRouter:
 
         An entry `standalone/prod` says that this variant is not the cluster prod.
         """
-        if self._graph.find_clusters(route) or self._graph.is_ignored(route):
+        if not self.declared or self._graph.find_clusters(route) or self._graph.is_ignored(route):
             return ""
         variant = self._graph.variants.find(route)
         names = [f"{STANDALONE}/{variant}", variant]

@@ -21,7 +21,6 @@ _MAX_INDEXED_LINES = 2_000_000
 """Old lines indexed for rename detection, at about 200 bytes each."""
 _MAX_COMPARED_LINES = 10_000_000
 """Total old lines compared with renamed files; further files count as new."""
-_BLANKS = re.compile(r"[ \t]+")
 _WORD = re.compile(r"[\w./-]*\w")
 _IMAGE_FIELD = re.compile(r"[ -]*+(?:image|tag|newTag|digest): .*\w")
 _CHART_VERSION_FIELD = re.compile(r"(?:version|appVersion): .*\w")
@@ -351,7 +350,7 @@ def _remove_blanks(text: str) -> str:
 
     If the indentation alters the meaning, the finding differs from the base's and is new anyway.
     """
-    return _BLANKS.sub("", text)
+    return text.replace(" ", "").replace("\t", "")
 
 
 def _remove_comments(lines: Sequence[str]) -> list[str]:

@@ -292,9 +292,8 @@ def test_scan_budget_limits_globs(argo, flux, monkeypatch):
     first, second = argo({**files, "a.yaml": f"{manifest}\n---\n{manifest}"})
     assert isinstance(first, RenderTarget)
     assert "scan too many files" in second.message
-    text = json.dumps(
-        {**APPLICATION_SET, "spec": {"generators": [DIRECTORY_GENERATOR] * 3, "template": {}}}
-    )
+    generator = {"git": {"repoURL": ORIGIN, "directories": [{"path": "*"}]}}
+    text = json.dumps({**APPLICATION_SET, "spec": {"generators": [generator] * 3, "template": {}}})
     assert "scan too many files" in argo({**files, "a.json": text})[-1].message
     kustomizations = [
         {

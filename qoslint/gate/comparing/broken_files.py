@@ -11,6 +11,7 @@ from functools import cache, partial
 from itertools import chain
 
 from qoslint.core.span import Position, Span, get_at_path, get_line_span
+from qoslint.discovery.targets import Plan
 from qoslint.gate.comparing.files import ChangedFiles
 from qoslint.project.state import ProjectState
 from qoslint.renderers.parsing import get_kind
@@ -82,7 +83,7 @@ def _find_misencoded_files(
 ) -> dict[str, InvalidDocument]:
     """Return a failure for each file that is no longer UTF-8, unless a renderer has reported it."""
     failures = {}
-    for file in files.base_files:
+    for file in files.select_base_files(_list_used_files(base.discovery.plan).__contains__):
         line = find_misencoded_line(head.loader.tree, file)
         if line is None or file in head.discovery.skipped.get(SkipReason.EXCLUDED, ()):
             continue
@@ -95,6 +96,14 @@ def _find_misencoded_files(
                 Source(file, file, ""), 0, Span(start, start), message, help=_ENCODING_HELP
             )
     return failures
+
+
+def _list_used_files(plan: Plan) -> set[str]:
+    """Return the files for which `_was_parsed` can be true."""
+    files = {part.file for part in plan.parts}
+    for target in plan.targets:
+        files.update(target.files, target.inputs, (layer.file for layer in target.values_layers))
+    return files
 
 
 def _was_parsed(file: str, base: ProjectState) -> bool:

@@ -69,13 +69,15 @@ class ChangedFiles:
         read_base: SourceTextLookup,
         read_head: SourceTextLookup,
         new_files: Iterable[str] = (),
+        differs: Callable[[str], bool] = lambda _: True,
     ) -> None:
         """Store both revisions. Nothing is compared yet.
 
-        `base_files` must include every file that the change edits or deletes. `new_files` are
-        those that only the head has.
+        `base_files` must include every file that the change edits or deletes, and `differs` tells
+        which they are. That can read the file. `new_files` are those that only the head has.
         """
-        self._base_files, self._new_files = base_files, new_files
+        self._base_files, self._new_files = set(base_files), set(new_files)
+        self._differs = cache(differs)
         self._read_base, self._read_head = read_base, read_head
         self._line_budget = _MAX_COMPARED_LINES
         self.find_origin = cache(self._find_origin)
@@ -86,8 +88,16 @@ class ChangedFiles:
 
     @cached_property
     def base_files(self) -> list[str]:
-        """The files that the change edits or deletes, sorted."""
-        return sorted(self._base_files)
+        """The files that the change edits or deletes, sorted. This compares every file."""
+        return self.select_base_files(lambda _: True)
+
+    def select_base_files(self, is_wanted: Callable[[str], bool]) -> list[str]:
+        """Return the wanted ones among `base_files`, without comparing any other file."""
+        return sorted(filter(self._differs, filter(is_wanted, self._base_files)))
+
+    def has_file(self, file: str) -> bool:
+        """Return whether the change adds, edits or deletes a file."""
+        return file in self._new_files or (file in self._base_files and self._differs(file))
 
     @cached_property
     def new_files(self) -> list[str]:

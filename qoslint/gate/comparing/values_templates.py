@@ -44,7 +44,8 @@ def iter_template_gaps(
     base: ProjectState, head: ProjectState, files: ChangedFiles
 ) -> Iterator[Gap]:
     """Yield a gap for each selected, unread values template that a change adds or edits."""
-    for file in filter(is_values_template, (*files.base_files, *files.new_files)):
+    edited = files.select_base_files(is_values_template)
+    for file in (*edited, *filter(is_values_template, files.new_files)):
         text = head.read_text(file)
         if text is None or not _is_selected(file, head) or _is_read(file, head):
             continue

@@ -252,8 +252,7 @@ class LossEvidence:
         for target in self._compared.head.discovery.plan.targets:
             if (target.name, target.route) == name_target(document):
                 files += (*target.files, *target.inputs, *target.parameter_files)
-        changed = {*self._files.base_files, *self._files.new_files}
-        return any(self._files.is_edited(file) for file in files if file in changed)
+        return any(map(self._files.is_edited, filter(self._files.has_file, files)))
 
     def _trace_taken_settings(self, violation: Violation) -> list[ChangedSetting]:
         """Return the settings that containers had from the lost values. This may render again."""

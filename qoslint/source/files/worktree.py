@@ -403,6 +403,7 @@ class WorkTree:
                 entries[path] = SkippedFile(path, SkipReason.UNREADABLE_DIRECTORY)
             elif isinstance(size, int):
                 entries[path] = _classify_file(path, size)
+                self._links.setdefault(path, None)  # Reading it then needs one system call less.
             elif (target := self.resolve(path)) is not None and self.is_directory(target):
                 directory_links[path] = target
                 continue

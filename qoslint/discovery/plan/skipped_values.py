@@ -55,12 +55,12 @@ def list_skipped_values(
         is_skipped = parsed.reason in _SKIPPED_REASONS or (
             is_yaml_template(file) and parsed.reason is SkipReason.NOT_YAML
         )
-        if not is_skipped or file in layers or file.endswith(".json"):
-            continue
-        real_file = tree.resolve(file)
-        if real_file == file or real_file not in inputs:  # Skip links to rendered values.
+        if is_skipped and file not in layers and not file.endswith(".json"):
             candidates.append(file)
-    return tree.recorder.search_files("resource list", candidates, partial(_has_quantities, tree))
+    found = tree.recorder.search_files("resource list", candidates, partial(_has_quantities, tree))
+    links = {file for file in found if tree.resolve(file) != file}
+    rendered = {file for file in links if tree.resolve(file) in inputs}  # Their values are checked.
+    return [file for file in found if file not in rendered]
 
 
 def _has_quantities(tree: WorkTree, file: str) -> bool:

@@ -130,6 +130,8 @@ class Recorder:
         self._answer_functions: dict[str, Callable[[str], str]] = {}
         self._reads: dict[str, int] = {}
         """The read of each question that was asked in this revision."""
+        self._content_reads: dict[str, int] = {}
+        """The read of each searched file. A revision searches the same files many times."""
         self._current: set[int] = set()
         """The values of `_reads`."""
         self._asked: set[str] | None = None
@@ -137,6 +139,8 @@ class Recorder:
 
     def define_question(self, name: str, answer: Callable[[str], str]) -> None:
         """Set the function that answers a kind of question, and forget any earlier answers."""
+        if name == "content":
+            self._content_reads.clear()
         if name in self._answer_functions:
             for question in [item for item in self._reads if item.startswith(f"{name} ")]:
                 self._current.discard(self._reads.pop(question))
@@ -217,8 +221,10 @@ class Recorder:
         known, matches = self.store.searches[name], []
         with self.pause():
             for file in files:
-                read = self._ask(f"content {file}")
-                self.store.used_reads.add(read)
+                read = self._content_reads.get(file)
+                if read is None:
+                    read = self._content_reads[file] = self._ask(f"content {file}")
+                    self.store.used_reads.add(read)
                 if read not in known:
                     known[read] = bool(is_match(file))
                     self.store.is_modified = True

@@ -17,6 +17,7 @@ REJECTED = "2Gi"
 COUNTER = """
 import json, sys
 from qoslint.cli.main import run_command
+from qoslint.discovery.inference import other_tools
 from qoslint.discovery.plan.work_list import WorkList
 from qoslint.git.blobs import BlobReader
 from qoslint.renderers.helm import renderers
@@ -40,6 +41,7 @@ spy(BlobReader, "read_blob", lambda _, blob: counts["blobs"].add(blob.path))
 spy(renderers, "_parse_response", lambda _: counts.update(helm=counts["helm"] + 1))
 counts["status"] = run_command(sys.argv[1:])
 counts["parsed"] = document._index_chunks.cache_info().misses
+counts["searches"] = other_tools._match_paths.cache_info()[:2]
 counts["blobs"] = len(counts["blobs"])
 print(json.dumps(counts), file=sys.stderr)
 """
@@ -136,6 +138,7 @@ def test_edit_costs_the_same_among_5_and_40_applications(tmp_path, monkeypatch, 
         assert [pod["name"] for pod in report["pods"]] == ["app002"]
         assert counts["status"] == 1
         assert counts["rounds"] <= 2, "loading must not repeat discovery"
+        assert counts["searches"] == [1, 1], "the head must reuse the base's search for tools"
         results.append(counts)
     assert results[0] == results[1]
 

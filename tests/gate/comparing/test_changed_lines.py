@@ -77,3 +77,18 @@ def test_line_is_not_edited_if_only_lines_of_other_depths_displace_it():
     changes = compare(before, after)
     assert changes.has_edited_line("a.yaml", line_span(1))
     assert not changes.has_edited_line("a.yaml", line_span(5))
+
+
+def test_only_the_files_in_question_are_compared():
+    before, after = dict.fromkeys("abcd", "1"), {"a": "2", "b": "1", "c": "2", "e": ""}
+    compared = []
+
+    def differs(file):
+        compared.append(file)
+        return before[file] != after.get(file)
+
+    files = ChangedFiles(before, before.get, after.get, ["e"], differs)
+    assert files.select_base_files({"a", "b"}.__contains__) == ["a"]
+    assert [*filter(files.has_file, "abef")] == ["a", "e"]
+    assert sorted(compared) == ["a", "b"]
+    assert files.base_files == ["a", "c", "d"]

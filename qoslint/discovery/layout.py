@@ -7,7 +7,7 @@ import posixpath
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
 from typing import NamedTuple, TypeVar
 
 from qoslint.core.fields import Fields, as_mapping, get_field, get_str, iter_mappings
@@ -81,6 +81,13 @@ _VALUES_FILE = re.compile(r"(?:.*[-._])?values(?:[-._].*)?\.ya?ml", re.IGNORECAS
 _CONFIG_FILES = (".qoslint.yaml", ".qoslint.yml", ".qoslint.schema.json")
 
 
+class Owners(NamedTuple):
+    """The directories of the innermost chart and kustomization at or above a directory."""
+
+    chart: str | None
+    kustomization: str | None
+
+
 @dataclass(frozen=True, eq=False)
 class RepositoryLayout:
     """The charts, kustomizations and tests of a repository, and their input files."""
@@ -99,6 +106,18 @@ class RepositoryLayout:
     release_files: tuple[str, ...]
     """The helmfiles and `fleet.yaml` files."""
     tree: WorkTree
+
+    @cached_property
+    def find_owners(self) -> Callable[[str], Owners]:
+        """A function of a directory. It is cached, because each file of a revision asks."""
+
+        def find(directory: str) -> Owners:
+            file = posixpath.join(directory, "file")
+            return Owners(
+                find_enclosing(file, self.charts), find_enclosing(file, self.kustomizations)
+            )
+
+        return cache(find)
 
     # `namespaces` and `patched` concern only the manifests of kustomizations that are not built.
     @cached_property
@@ -252,7 +271,7 @@ def read_kustomization(tree: WorkTree, path: str) -> ParsedFile | None:
 
 def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | GapCause | None:
     """Return the role that a file's path implies, or None if only its content matters."""
-    name = path.rpartition("/")[2]
+    directory, _, name = path.rpartition("/")
     if name in _CONFIG_FILES:
         return UnreadReason.CONFIG
     if path in layout.references.patches:
@@ -263,7 +282,7 @@ def classify_by_path(path: str, layout: RepositoryLayout) -> UnreadReason | GapC
         return UnreadReason.GENERATOR_DATA
     if path in layout.references.values:
         return UnreadReason.VALUES
-    chart = find_enclosing(path, layout.charts)
+    chart = layout.find_owners(directory).chart
     if chart is None:
         return None
     chart_path = path.removeprefix(f"{chart}/")

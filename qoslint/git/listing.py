@@ -174,15 +174,9 @@ def _build_listing(
         reader.fetch(reader.missing.intersection(needed))
         sizes = reader.find_sizes(regular.values())
     blobs = tuple(
-        Blob(
-            path,
-            object_id,
-            sizes[object_id],
-            entries[path].mode == SYMLINK_MODE,
-            entries[path].mode == "100755",
-        )
-        for path, object_id in regular.items()
-        if sizes[object_id] <= MAX_FILE_BYTES
+        Blob(path, object_id, sizes[object_id], mode == SYMLINK_MODE, mode == "100755")
+        for path, (mode, object_id, _) in entries.items()
+        if path in regular and sizes[object_id] <= MAX_FILE_BYTES
     )
     total = sum(blob.size for blob in blobs)
     directories = _count_directories(blob.path for blob in blobs)
@@ -214,4 +208,8 @@ def _count_directories(paths: Iterable[str]) -> int:
 
 def _is_safe_path(path: str) -> bool:
     """Return whether the path stays under the root, avoids `.git` and is not too deep."""
-    return path.count("/") <= MAX_DIRECTORY_DEPTH and not _UNSAFE_NAME.search(f"/{path}/")
+    enclosed = f"/{path}/"
+    is_suspect = "/." in enclosed or "//" in enclosed  # Much faster than the pattern.
+    return path.count("/") <= MAX_DIRECTORY_DEPTH and not (
+        is_suspect and _UNSAFE_NAME.search(enclosed)
+    )

@@ -78,7 +78,8 @@ def find_sample_directories(
 def _iter_candidates(files: Iterable[str], project: str) -> Iterator[PathRole]:
     """Yield the directories below `project` with an ambiguous name that are not environments."""
     prefix = "" if project == "." else f"{project}/"
-    directories = {parent for file in files for parent in iter_parents(file)}
+    directories = {file.rpartition("/")[0] for file in files}
+    directories |= {parent for directory in directories for parent in iter_parents(directory)}
     environment_parents = set()
     for parent, name in map(posixpath.split, directories):
         if name in _BASE_NAMES or is_stage(name):

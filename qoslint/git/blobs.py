@@ -49,6 +49,8 @@ class BlobReader:
         self.git = git
         self.missing: set[str] = set()
         """The listed blobs that a partial clone lacks. That is an error only if one is read."""
+        self.trees: dict[str, bytes] = {}
+        """The output of `git ls-tree`, by commit id. The index is listed as edits of HEAD."""
         self._may_fetch = may_fetch
         self._fetched: FetchedObjects | None = None
         self._sizes: dict[str, int] = {}

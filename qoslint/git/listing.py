@@ -84,21 +84,21 @@ def list_revision(reader: BlobReader, commit: Commit) -> RevisionListing:
         GitError: An object is missing.
     """
     if commit == INDEX:
-        entries = _read_index_entries(reader.git)
+        entries = _read_index_entries(reader)
     else:
         try:
-            entries = _read_tree_entries(reader.git, commit)
+            entries = _read_tree_entries(reader, commit)
         except GitError:  # A partial clone can lack trees too.
             reader.fetch(list_missing_objects(reader.git, commit.id))
-            entries = _read_tree_entries(reader.git, commit)
+            entries = _read_tree_entries(reader, commit)
     return _build_listing(reader, entries, f"revision {commit.name}")
 
 
-def _read_index_entries(git: Git) -> Mapping[str, GitTreeEntry]:
+def _read_index_entries(reader: BlobReader) -> Mapping[str, GitTreeEntry]:
     """Apply the staged changes to HEAD, which leaves out intent-to-add entries."""
-    head = resolve_head(git)
-    entries = dict(_read_tree_entries(git, head))
-    for change in iter_staged_changes(git, head):
+    head = resolve_head(reader.git)
+    entries = dict(_read_tree_entries(reader, head))
+    for change in iter_staged_changes(reader.git, head):
         entries.pop(change.path, None)
         if change.id is not None:
             entries[change.path] = GitTreeEntry(change.mode, change.id)
@@ -146,8 +146,11 @@ def read_index(git: Git) -> Mapping[str, GitTreeEntry]:
     return _parse_entries(run_git(git, "ls-files", "-z", "--stage"))
 
 
-def _read_tree_entries(git: Git, commit: Commit) -> Mapping[str, GitTreeEntry]:
-    return _parse_entries(run_git(git, "ls-tree", "-r", "-z", "--full-tree", commit.id))
+def _read_tree_entries(reader: BlobReader, commit: Commit) -> Mapping[str, GitTreeEntry]:
+    if commit.id not in reader.trees:
+        options = ("-r", "-z", "--full-tree")
+        reader.trees[commit.id] = run_git(reader.git, "ls-tree", *options, commit.id)
+    return _parse_entries(reader.trees[commit.id])
 
 
 @lru_cache(maxsize=1)  # The hook lists HEAD as the base, and again to apply the staged changes.

@@ -71,6 +71,8 @@ class ClusterSpec(NamedTuple):
     """The name of the cluster's snapshot file, if it has one."""
     snapshot_objects: tuple[KubeObject, ...] = ()
     """The objects of the live cluster. They are context, unless Git defines them."""
+    pools: frozenset[str] = frozenset()
+    """The names of the node pools that the snapshot records."""
     unnamed_snapshot: UnnamedSnapshot | None = None
     """Set if nothing says that the snapshot is of this cluster."""
     external_context: tuple[ExternalContext, ...] = ()

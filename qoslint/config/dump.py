@@ -189,6 +189,8 @@ def _dump_inherited_keys(
         "injectors": view.get_raw_value((*field, "injectors"), ("injectors",)) or [],
         "mutators": {name: str(value) for name, value in spec.mutators.items()},
     }
+    if (is_fixed := view.get_raw_value((*field, "fixedNodes"), ("fixedNodes",))) is not None:
+        values["fixedNodes"] = is_fixed
     if "nodes" in view.options:
         added = {as_mapping(item.data)["name"]: item.data for item in view.config.node_documents}
         values["nodes"] = [added.get(node.name, node.name) for node in spec.nodes]

@@ -14,8 +14,9 @@ from qoslint.cluster.manifests.objects import KubeObject, iter_listed_objects
 from qoslint.config.amounts import parse_field
 from qoslint.config.file import ConfigFile, check_value_limit, parse_config_text, read_input_text
 from qoslint.config.paths import list_files
+from qoslint.config.records import API_VERSION, ParsedRecords, is_record, parse_records
 from qoslint.core.errors import ConfigError, format_suggestion
-from qoslint.core.fields import as_mapping
+from qoslint.core.fields import as_list, as_mapping
 from qoslint.core.measurements import MeasuredUsage, UsageEvidence, UsageResource
 from qoslint.core.results.findings import Notice
 from qoslint.core.results.gaps import Gap, GapCause
@@ -36,6 +37,7 @@ _NUMBER_KEYS = ("days", "oomKills")
 _USAGE_KEYS = frozenset(
     {"memory", "cpu", "resident", "tmpfs", "sample", "oomKilled", "oomLimit", *_NUMBER_KEYS}
 )
+_HIDDEN_RECORD = {"apiVersion": API_VERSION, "kind": "Record", "metadata": {}}
 _ADMISSION_RESOURCES = ("namespaces", "limitranges", "priorityclasses", "runtimeclasses")
 
 
@@ -63,7 +65,12 @@ class Snapshot:
     @cached_property
     def objects(self) -> tuple[KubeObject, ...]:
         """The Namespaces, LimitRanges, quotas, classes and DaemonSets."""
-        return tuple(iter_listed_objects(self.document, "objects"))
+        return tuple(iter_listed_objects(self.document, "objects", skip=is_record))
+
+    @cached_property
+    def records(self) -> ParsedRecords:
+        """The entries of `objects` that are not Kubernetes objects."""
+        return parse_records(self.file)
 
     @property
     def vertically_scaled(self) -> set[tuple[str, ...]]:
@@ -92,6 +99,7 @@ class Snapshot:
             yield Notice(message, self.file.name)
         if incomplete := self.file.data.get("incomplete"):
             yield Notice(describe_incomplete(incomplete), self.file.name)
+        yield from self.records.notices
 
 
 def is_in_future(date: datetime.date) -> bool:
@@ -214,16 +222,27 @@ def _parse_snapshot(text: str, name: str) -> Snapshot:
     if "snapshotVersion" not in as_mapping(file.data):
         raise ConfigError(f"{name}:1: the file was not written by `qoslint snapshot`")
     # jsonschema would take longer for the usage of a large cluster than all rules together.
-    usage = as_mapping(file.data.get("usage"))
-    without_usage = file._replace(data={**file.data, "usage": {}}) if usage else file
-    check_value_limit(name, without_usage.data)
-    without_usage.validate("snapshot")
+    usage, checked = as_mapping(file.data.get("usage")), dict(file.data)
+    if usage:
+        checked["usage"] = {}
+    if objects := as_list(file.data.get("objects")):
+        checked["objects"] = _hide_records(objects)
+    check_value_limit(name, checked)
+    file._replace(data=checked).validate("snapshot")
     date = _parse_date(file, ("date",))
     usages: list[MeasuredUsage] = []
     for key, entry in usage.items():
         _validate_container(file, key, entry)
         usages += _parse_container(file, key, entry, date)
     return Snapshot(file, date, tuple(usages))
+
+
+def _hide_records(objects: Sequence[Json]) -> list[Json]:
+    """Return the objects without the records, but each at its index, which gives its line."""
+    kept = [_HIDDEN_RECORD if is_record(item) else item for item in objects]
+    while kept and kept[-1] is _HIDDEN_RECORD:
+        kept.pop()
+    return kept
 
 
 def _validate_container(file: ConfigFile, key: str, entry: Json) -> None:

@@ -17,6 +17,7 @@ from qoslint.cluster.names import describe_place, rank_environment
 from qoslint.core.fields import as_str
 from qoslint.core.results.findings import (
     OBJECT,
+    Basis,
     Edit,
     FieldRef,
     Finding,
@@ -40,6 +41,8 @@ from qoslint.source.edit.annotated_yaml import format_flow_value
 from qoslint.source.locations import DocumentIndex
 from qoslint.source.masking.messages import hide_assigned_value
 
+ESTIMATE_SUFFIX = " (estimate)"
+"""The end of the key of an unproved lack of room, so that accepting it accepts no proof."""
 _NAME: FieldPath = ("name",)
 _TEMPLATE_NAME: FieldPath = ("metadata", "name")
 _PRESET_WARNING = (
@@ -54,6 +57,8 @@ def build_finding_key(violation: Violation, documents: DocumentIndex) -> Finding
     # For any other subject, stored baselines and fingerprints have the index of a claim template.
     name_paths = (_NAME, _TEMPLATE_NAME) if affected.claim else (_NAME,)
     field = format_stable_field(violation.ref, documents, name_paths)
+    if violation.basis is not Basis.PROOF:
+        field += ESTIMATE_SUFFIX
     return FindingKey(violation.rule.page.code, affected.label, field, affected.cluster)
 
 
@@ -93,9 +98,9 @@ def group_violations(items: Iterable[Violation]) -> ViolationGroups:
     return sorted(_merge_across_clusters(groups.values()), key=_group_sort_key)
 
 
-def _identify_subject(item: Violation) -> tuple[str, object]:
+def _identify_subject(item: Violation) -> tuple[object, object]:
     """Return the key that separates violations with the same location and message."""
-    code = item.rule.page.code
+    code = item.rule.page.code, item.basis
     if item.is_separate:
         return code, item.ref
     if item.untraced and not (item.is_chart_default or item.group_key):

@@ -156,11 +156,13 @@ def report_unused_snapshots(
     for snapshot in snapshots:
         if snapshot.file.name in used:
             continue
-        if snapshot.cluster and snapshot.cluster not in names:
+        is_unknown = bool(snapshot.cluster) and snapshot.cluster not in names
+        if is_unknown:
             known = join_truncated(names, limit=_MAX_LISTED_CLUSTERS)
             problem = f"it is of the unknown cluster {snapshot.cluster!r}; the project has {known}"
         elif snapshot.cluster:
             problem = f"cluster {snapshot.cluster} has another one"
         else:
             problem = f"each cluster has its own; {_REMEDY}"
-        yield Notice(f"Ignored this snapshot, because {problem}.", snapshot.file.name)
+        message = f"Ignored this snapshot, because {problem}."
+        yield Notice(message, snapshot.file.name, concerns_changed_pods=is_unknown)

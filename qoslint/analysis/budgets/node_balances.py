@@ -14,16 +14,12 @@ from typing import NamedTuple
 
 from qoslint.analysis.budgets.loads import Demand, Omission
 from qoslint.analysis.budgets.node_keys import SLOTS, to_node_key
-from qoslint.analysis.budgets.nodes import (
-    ClusterLoads,
-    NodeLoad,
-    Pool,
-    build_node_load,
-    compute_node_loads,
-)
+from qoslint.analysis.budgets.node_room import Excess, NodeRoom, compute_node_room
+from qoslint.analysis.budgets.nodes import ClusterLoads, NodeLoad, build_node_load
 from qoslint.analysis.budgets.room import Activity, Balance, BlockedActivity, BudgetId, KeyBalance
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.core.results.findings import Basis
 from qoslint.core.results.gaps import GapCause
 from qoslint.core.text import join_truncated
 from qoslint.eviction.usage import compute_max_memory
@@ -49,10 +45,30 @@ class MemoryLimits(NamedTuple):
 class NodeBalance(Balance):
     """A set of node profiles in one cluster."""
 
-    load: NodeLoad
-    loads: ClusterLoads
+    profiles: frozenset[str]
+    room: NodeRoom
     common_omissions: Mapping[str, list[str]]
     """What is not counted on any node of the cluster."""
+
+    @property
+    def loads(self) -> ClusterLoads:
+        """What Git needs on all nodes of the cluster."""
+        return self.room.get_loads(Basis.MACHINE)
+
+    @cached_property
+    def load(self) -> NodeLoad:
+        """What Git needs on these nodes."""
+        return self.loads.find_load(self.profiles)
+
+    @cached_property
+    def by_basis(self) -> Mapping[Basis, NodeLoad]:
+        """The load on these nodes for each basis of the room."""
+        return {key: loads.find_load(self.profiles) for key, loads in self.room.by_basis.items()}
+
+    @property
+    def total(self) -> NodeLoad:
+        """The load for the last basis."""
+        return self.by_basis[max(self.by_basis)]
 
     @property
     def label(self) -> str:
@@ -71,8 +87,7 @@ class NodeBalance(Balance):
         parts = [i for i in others if len(i.load.pools) == 1 and i.load.profiles <= profiles]
         if len(parts) < len(profiles):
             return None
-        pools = (pool for part in parts for pool in part.load.pools.values())
-        return replace(parts[0], load=build_node_load(pools, parts[0].loads.shares))
+        return replace(parts[0], profiles=profiles)
 
     @cached_property
     def keys(self) -> Mapping[str, KeyBalance]:
@@ -94,16 +109,19 @@ class NodeBalance(Balance):
     @cached_property
     def blocked(self) -> Sequence[BlockedActivity]:
         """The rollouts for which QOS815 finds no room."""
-        stalled = (item for load, item in self.loads.stalled_updates if load is self.load)
-        keys = {item.share: PODS if item.key is SLOTS else item.key for item in stalled}
-        return [BlockedActivity(Activity.ROLLOUT, share, key) for share, key in keys.items()]
+        activities = []
+        for basis, load, (share, _, key) in self.room.stalled_updates:
+            if load.profiles == self.profiles:
+                shown_key = PODS if key is SLOTS else key
+                activities.append(BlockedActivity(Activity.ROLLOUT, share, shown_key, basis))
+        return activities
 
     def has_tried(self, activity: BlockedActivity) -> bool:
         """Return whether its workload still runs here, and no set of nodes blocks its rollout."""
         name = activity.share.name
         is_present = any(share.name == name and share.count for share in self.load.shares)
-        is_stalled = any(item.share.name == name for _, item in self.loads.stalled_updates)
-        return is_present and not is_stalled and self.load in self.loads.fixed_loads
+        is_stalled = any(item.blocked.share.name == name for item in self.room.stalled_updates)
+        return is_present and not is_stalled and self.total in self.room.last.fixed_loads
 
     @property
     def is_idle(self) -> bool:
@@ -112,10 +130,15 @@ class NodeBalance(Balance):
             return False
         return any(self.load.profiles < profiles for profiles in self.loads.loads)
 
+    @cached_property
+    def excess(self) -> Excess | None:
+        """The first load on these nodes that is exceeded, by its sum or by its slots."""
+        return _find_excess(self.by_basis)
+
     @property
     def is_exceeded(self) -> bool:
-        """Whether the pods cannot all run, by their sum or by their slots."""
-        return self.load.is_exceeded
+        """Whether the pods may not all run."""
+        return self.excess is not None
 
     def get_demand(self, key: str) -> Demand:
         """Return the demand of the pods, which is the same for every key."""
@@ -128,18 +151,17 @@ class NodeBalance(Balance):
     @cached_property
     def today(self) -> NodeLoad:
         """The load on the nodes that exist. A profile without `count` has its maximum."""
-        pools = self.load.pools.values()
-        existing = (i if i.node.count is None else Pool(i.kubelet, i.node.count) for i in pools)
-        return build_node_load(existing, self.load.shares)
+        return _keep_existing_nodes(self.load)
 
     @cached_property
     def after_node_loss(self) -> NodeLoad:
         """The load on today's nodes, without one of those with the most memory."""
-        pools = self.today.pools.values()
-        existing = (pool for pool in pools if pool.size)
-        largest = max(existing, key=lambda pool: pool.get_allocatable(MEMORY) or 0, default=None)
-        remaining = (Pool(i.kubelet, i.size - 1) if i is largest else i for i in pools)
-        return build_node_load(remaining, self.load.shares)
+        return _remove_largest_node(self.total)
+
+    @cached_property
+    def excess_after_node_loss(self) -> Excess | None:
+        """The first load that is exceeded without that node."""
+        return _find_excess({key: _remove_largest_node(i) for key, i in self.by_basis.items()})
 
     @cached_property
     def memory_limits(self) -> MemoryLimits:
@@ -152,6 +174,24 @@ class NodeBalance(Balance):
             else:
                 total += share.count * limit * NANOS_PER_UNIT
         return MemoryLimits(total, unlimited, self.today.budget.limits[MEMORY].nanos)
+
+
+def _find_excess(by_basis: Mapping[Basis, NodeLoad]) -> Excess | None:
+    return next((Excess(key, load) for key, load in by_basis.items() if load.is_exceeded), None)
+
+
+def _keep_existing_nodes(load: NodeLoad) -> NodeLoad:
+    pools = load.pools.values()
+    existing = (i if i.node.count is None else i._replace(size=i.node.count) for i in pools)
+    return build_node_load(existing, load.shares)
+
+
+def _remove_largest_node(load: NodeLoad) -> NodeLoad:
+    pools = _keep_existing_nodes(load).pools.values()
+    existing = (pool for pool in pools if pool.size)
+    largest = max(existing, key=lambda pool: pool.get_allocatable(MEMORY) or 0, default=None)
+    remaining = (i._replace(size=i.size - 1) if i is largest else i for i in pools)
+    return build_node_load(remaining, load.shares)
 
 
 def balance_resources(load: NodeLoad) -> dict[str, KeyBalance]:
@@ -171,17 +211,19 @@ def is_part_of_environments(
     return has_environment and evaluated.cluster.variant == ""
 
 
-def list_node_balances(evaluated: EvaluatedCluster) -> list[NodeBalance]:
+def list_node_balances(
+    evaluated: EvaluatedCluster, last: Basis = Basis.MACHINE
+) -> list[NodeBalance]:
     """Return each set of profiles that QOS815 adds up in a cluster, whatever is selected of it."""
     whole = evaluated.whole or evaluated
-    loads = compute_node_loads(whole)
+    room = compute_node_room(whole, last)
     names: dict[str, set[str]] = defaultdict(set)
-    for item in loads.demand.uncertainties:
+    for item in room.last.demand.uncertainties:
         names[item.omission].add(item.name)
     names[Omission.UNRENDERED].update(_iter_unrendered(whole.cluster))
     names[Omission.NODES].clear()  # A DaemonSet counts on each node that is counted.
     omissions: dict[str, list[str]] = {why: sorted(names[why]) for why in Omission if names[why]}
-    return [NodeBalance(whole.cluster, load, loads, omissions) for load in loads.loads.values()]
+    return [NodeBalance(whole.cluster, profiles, room, omissions) for profiles in room.last.loads]
 
 
 def _iter_unrendered(cluster: Cluster) -> Iterator[str]:

@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterator, Sequence
-from operator import attrgetter, itemgetter
+from dataclasses import replace
+from operator import attrgetter
 
 from qoslint.analysis.budgets.amounts import format_total
 from qoslint.analysis.budgets.node_keys import NodeKey
+from qoslint.analysis.budgets.node_room import Blockage, Excess, compute_node_room
 from qoslint.analysis.budgets.node_shares import NodeShare
-from qoslint.analysis.budgets.nodes import (
-    BlockedPods,
-    NodeLoad,
-    choose_scarcest_key,
-    compute_node_loads,
-)
+from qoslint.analysis.budgets.nodes import BlockedPods, NodeLoad, choose_scarcest_key
 from qoslint.analysis.scheduling import find_largest_request
 from qoslint.cluster.admission.bound_volumes import list_binding_objects
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -24,6 +21,7 @@ from qoslint.core.fields import get_field
 from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import (
     OBJECT,
+    Basis,
     BuiltinProblem,
     FieldRef,
     FullNodes,
@@ -35,43 +33,70 @@ from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import get_at_path
 from qoslint.core.text import format_count, join_truncated, join_with_or
 
+CANNOT = {Basis.PROOF: "cannot", Basis.MACHINE: "might not"}
+DEPENDS_ON_MACHINE = "This depends on the machine."
+_MACHINE_HELP = "If you know the memory of your nodes, state it under `capacity`."
 _MAX_RELATED = 3
 
 
 def iter_node_problems(whole: EvaluatedCluster) -> Iterator[Problem]:
     """Yield the problems of a cluster, each at a workload that is checked."""
-    loads = compute_node_loads(whole)
+    room, cluster = compute_node_room(whole, Basis.MACHINE), whole.cluster
     checked = {item.workload.object for item in whole.workloads}
-    for load in loads.excesses.values():
-        yield from _report_excess(load, checked, whole.cluster)
-    stalled = (pair for pair in loads.stalled_updates if pair[1].share.object in checked)
-    for load, pairs in group_by(stalled, itemgetter(0)).items():
-        advice = _suggest_other_update([blocked for _, blocked in pairs])
-        for _, blocked in pairs:
-            yield _report_stalled_update(load, blocked, advice, whole.cluster)
-    for load, blocked in loads.capped_autoscalers:
-        if blocked.share.object in checked:
-            yield _report_capped_autoscaler(load, blocked, whole.cluster)
+    for excess in room.excesses:
+        yield from _report_excess(excess, checked, cluster)
+    stalled = (item for item in room.stalled_updates if item.blocked.share.object in checked)
+    for items in group_by(stalled, attrgetter("load")).values():
+        advice = _suggest_other_update([item.blocked for item in items])
+        for item in items:
+            yield _report_stalled_update(item, advice, cluster)
+    for item in room.capped_autoscalers:
+        if item.blocked.share.object in checked:
+            yield _report_capped_autoscaler(item, cluster)
 
 
 def _report_excess(
-    load: NodeLoad, checked: Container[KubeObject], cluster: Cluster
+    excess: Excess, checked: Container[KubeObject], cluster: Cluster
 ) -> Iterator[Problem]:
+    basis, load = excess
     key, users = _list_largest_users(load)
     # A DaemonSet has no number of pods to lower.
     own = sorted((i for i in users if i.object in checked), key=attrgetter("is_daemon"))
     if not own:
         return
     largest = own[0]
-    yield BuiltinProblem(
+    problem = BuiltinProblem(
         _locate_share(largest, key, cluster),
-        f"The pods on {load.budget.label} cannot all run: {describe_excess(load)}.",
+        f"The pods on {load.budget.label} {CANNOT[basis]} all run: {describe_excess(load)}.",
         _relate_profiles(load),
         object_label=largest.label,
         help=suggest_room(load, largest, cluster),
         contributors=_list_contributors([*users, *load.shares], cluster),
         full_nodes=FullNodes(load.profiles),
     )
+    yield _add_basis(problem, basis, load)
+
+
+def _add_basis(problem: BuiltinProblem, basis: Basis, load: NodeLoad) -> BuiltinProblem:
+    """Say what an unproved problem rests on."""
+    if basis is Basis.PROOF:
+        return problem
+    is_mixed = any(pool.node.mixed for pool in load.pools.values())
+    return replace(
+        problem,
+        message=f"{problem.message} {DEPENDS_ON_MACHINE}",
+        help=problem.help if is_mixed else f"{problem.help} {_MACHINE_HELP}",
+        basis=basis,
+        explains_nothing=True,
+    )
+
+
+def describe_shortage(excess: Excess, owner: str = "") -> str:
+    """Return what follows `the pods` in a sentence about an excess, without the last period."""
+    text = f"{CANNOT[excess.basis]} all run: {describe_excess(excess.load, owner)}"
+    if excess.basis is Basis.MACHINE:
+        text += f". {DEPENDS_ON_MACHINE.removesuffix('.')}"
+    return text
 
 
 def suggest_room(load: NodeLoad, share: NodeShare, cluster: Cluster) -> str:
@@ -117,11 +142,10 @@ def describe_excess(load: NodeLoad, owner: str = "") -> str:
     if load.shortfalls:
         key = choose_scarcest_key(load)
         needed = format_total(load.demand.get_need(key).minimum, key)
-        limit = format_total(load.budget.limits[key].nanos, key)
         return key.kind.excess.format(
             name=format_resource_name(key),
             needed=needed,
-            limit=limit,
+            limit=_describe_limit(load, key),
             nodes=nodes,
             have=have,
             hold=hold,
@@ -134,6 +158,13 @@ def describe_excess(load: NodeLoad, owner: str = "") -> str:
         amount = f"at least {format_total(size, key)} of {format_resource_name(key)}"
         subject = f"{pods} of them request {amount} each" if pods > 1 else f"one requests {amount}"
     return f"{subject}, and {nodes} {hold} at most {format_count(slots, 'such pod')}"
+
+
+def _describe_limit(load: NodeLoad, key: NodeKey) -> str:
+    """Return the amount that the views show, and that of the largest machines if it differs."""
+    shown, most = (load.on_machines(is_largest=i).budget.limits[key].nanos for i in (False, True))
+    text = format_total(shown, key)
+    return text if shown == most else f"{text} ({format_total(most, key)} on the largest machines)"
 
 
 def _choose_owner(load: NodeLoad) -> str:
@@ -156,7 +187,8 @@ def _suggest_less(key: NodeKey, users: Sequence[NodeShare]) -> str:
 
 def _suggest_more(load: NodeLoad, key: NodeKey) -> str:
     """Say how to correct the profiles, in case the real nodes hold more."""
-    field = "raise maxCount" if load.has_maximum else "state their maximum as maxCount"
+    is_stated = all(pool.node.max_count for pool in load.pools.values())
+    field = "raise maxCount" if is_stated else "state their maximum as maxCount"
     advice = f"If there can be more nodes, {field}, or declare the other pool."
     return " ".join((advice, *key.kind.capacity_advice))
 
@@ -174,15 +206,14 @@ def _suggest_other_update(stalled: Sequence[BlockedPods]) -> str:
     return " ".join((f"{join_with_or(remedies)}.", *sentences, *dict.fromkeys(capacities)))
 
 
-def _report_stalled_update(
-    load: NodeLoad, blocked: BlockedPods, advice: str, cluster: Cluster
-) -> Problem:
+def _report_stalled_update(blockage: Blockage, advice: str, cluster: Cluster) -> Problem:
+    basis, load, blocked = blockage
     share = blocked.share
     controller = share.evaluated.workload.controller
     surge = "its surge pod" if share.surge.pods == 1 else f"its {share.surge.pods} surge pods"
-    return BuiltinProblem(
+    problem = BuiltinProblem(
         _locate_field(controller, "strategy", "replicas"),
-        f"{OBJECT} cannot be updated while the other pods run: "
+        f"{OBJECT} {CANNOT[basis]} be updated while the other pods run: "
         f"{_describe_lack(load, blocked.key)} for {surge}.",
         _relate_profiles(load),
         object_label=share.label,
@@ -192,24 +223,27 @@ def _report_stalled_update(
         full_nodes=FullNodes(load.profiles, is_rollout=True),
         is_fixed_elsewhere=get_field(controller.data, "spec", "strategy") is None,
     )
+    return _add_basis(problem, basis, load)
 
 
-def _report_capped_autoscaler(load: NodeLoad, blocked: BlockedPods, cluster: Cluster) -> Problem:
+def _report_capped_autoscaler(blockage: Blockage, cluster: Cluster) -> Problem:
+    basis, load, blocked = blockage
     share = blocked.share
     (scaler,) = share.scalers
     obj, most = scaler.object, share.count + blocked.spare
     is_checked = not obj.is_under(cluster.context_paths)
     label = f"{obj.kind} {cluster.qualified_name(obj)}"
     remedy = f"Lower the maximum replicas to {most} or less" if most else "Make room on the nodes"
-    return Problem(
+    problem = BuiltinProblem(
         obj.field_ref(scaler.max_path) if is_checked else _locate_field(share.object, "replicas"),
-        f"{label} cannot scale {share.label} to {format_count(share.max_count, 'pod')}: "
+        f"{label} {CANNOT[basis]} scale {share.label} to {format_count(share.max_count, 'pod')}: "
         f"{_describe_lack(load, blocked.key)} for more than {most}.",
         _relate_profiles(load),
         object_label=label if is_checked else share.label,
         help=f"{remedy}. {_suggest_more(load, blocked.key)}",
         contributors=_list_all_contributors(load, cluster),
     )
+    return _add_basis(problem, basis, load)
 
 
 def _describe_lack(load: NodeLoad, key: NodeKey) -> str:
@@ -222,7 +256,7 @@ def _relate_profiles(load: NodeLoad) -> tuple[RelatedField, ...]:
     for pool in list(load.pools.values())[:_MAX_RELATED]:
         node = pool.node
         field, bound = ("maxCount", "at most ") if node.max_count else ("count", "")
-        ref = FieldRef(node.ref.object, (*node.ref.path, field))
+        ref = node.max_count_ref or FieldRef(node.ref.object, (*node.ref.path, field))
         text = f"{node.name} has {bound}{format_count(pool.size, 'node')}"
         related.append(RelatedField(ref, text))
     return tuple(related)

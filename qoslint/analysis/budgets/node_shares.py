@@ -147,14 +147,14 @@ def _measure_requests(pod: Pod, features: Features) -> ResourceList:
 
 
 def _is_deployed(obj: KubeObject, cluster: Cluster) -> bool:
-    """Return False for a sample, and for what GitOps does not reach, unless the user names it."""
+    """Return False for a sample, and for what GitOps does not reach, unless it is named or live."""
     graph = cluster.inventory.graph
     if not (graph.is_unreached(obj.route) or graph.is_example(obj.route)):
         return True
     from qoslint.rendering.field_sources import get_document_target  # It imports the renderers.
 
     target = get_document_target(obj.document)
-    is_named = obj.file == STDIN or obj.is_under(cluster.context_paths)
+    is_named = obj.file in (STDIN, cluster.snapshot.file) or obj.is_under(cluster.context_paths)
     return is_named or bool(target and target.is_configured)
 
 

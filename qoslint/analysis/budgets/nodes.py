@@ -6,6 +6,9 @@ With three nodes of 4Gi, there are two proofs:
     7 x 2Gi       by the sum     14Gi is more than 12Gi
     4 x 2560Mi    by the slots   10Gi is less, but a node holds only one pod of that size
 
+The memory of a preset is a range. A proof takes its top, and the views take its bottom, where a
+shortage depends on the machine. `node_room.py` has the loads for each such basis.
+
 Nothing is packed, so pods that pass both may still not fit. Both follow from
 `pkg/scheduler/framework/plugins/noderesources/fit.go fitsRequest` (v1.34). All amounts are in
 billionths of their unit.
@@ -45,6 +48,8 @@ class Pool(NamedTuple):
 
     kubelet: Kubelet
     size: int
+    is_largest: bool = True
+    """Whether the nodes are the largest machines that the profile describes, or the smallest."""
 
     @property
     def node(self) -> NodeProfile:
@@ -52,11 +57,29 @@ class Pool(NamedTuple):
         return self.kubelet.node
 
     def get_allocatable(self, key: str) -> int | None:
-        """Return the most that one node has of a key, or None if that is unknown."""
+        """Return what one node has of a key, or None if that is unknown."""
         if to_node_key(key).kind.is_exclusive:
             return ONE.nanos
-        amount = self.kubelet.max_allocatable.get(key, None if key in COMMON_RESOURCES else ZERO)
+        amounts = self.kubelet.max_allocatable if self.is_largest else self.kubelet.allocatable
+        amount = amounts.get(key, None if key in COMMON_RESOURCES else ZERO)
+        if (mixed := self.node.mixed) and key in mixed.largest:
+            amount = mixed.largest[key]
         return None if amount is None else amount.nanos
+
+    def sum_allocatable(self, key: str) -> int | None:
+        """Return what all the nodes have of a key, or None if that is unknown."""
+        amount, mixed = self.get_allocatable(key), self.node.mixed
+        if amount is None:
+            return None
+        if self.is_largest or not (mixed and key in mixed.total):
+            return self.size * amount
+        # Today's nodes have their total. A node that is added or lost may be a large one.
+        return max(mixed.total[key].nanos + (self.size - (self.node.count or 0)) * amount, 0)
+
+    @property
+    def has_range(self) -> bool:
+        """Whether its machines differ in size."""
+        return self.kubelet.memory_margin > 0 or self.node.mixed is not None
 
 
 class Slots(NamedTuple):
@@ -111,7 +134,7 @@ class NodeLoad(Load):
     @property
     def has_maximum(self) -> bool:
         """Whether no pool can grow any further."""
-        return all(pool.node.max_count for pool in self.pools.values())
+        return all(pool.node.has_maximum for pool in self.pools.values())
 
     @cached_property
     def excess(self) -> Mapping[str, int]:
@@ -132,6 +155,13 @@ class NodeLoad(Load):
         """Return whether the capacity for a key is certain, and not only a preset's default."""
         is_exact = to_node_key(key).kind.is_exclusive or key in COMMON_RESOURCES
         return is_exact or all(key in pool.node.stated_capacity for pool in self.pools.values())
+
+    def on_machines(self, *, is_largest: bool) -> NodeLoad:
+        """Return the same pods on the largest machines of each profile, or on the smallest."""
+        pools = [pool._replace(is_largest=is_largest) for pool in self.pools.values()]
+        if not any(pool.has_range for pool in pools):
+            return self
+        return build_node_load(pools, self.shares)
 
     def with_demand(self, demand: Demand) -> NodeLoad:
         """Return the load of those shares of another demand that need the same pools."""
@@ -251,10 +281,9 @@ def build_node_load(pools: Iterable[Pool], shares: Iterable[NodeShare]) -> NodeL
             members.append(replace(share, count=nodes, max_count=nodes))
     limits = {}
     for key in {CPU, MEMORY, PODS}.union(*(share.usage for share in members)):
-        amounts = [(pool.size, pool.get_allocatable(key)) for pool in by_name.values()]
-        if all(amount is not None for _, amount in amounts):
-            total = sum(size * (amount or 0) for size, amount in amounts)
-            limits[key] = quantity_from_nanos(total, QuantityFormat.DECIMAL_SI)
+        amounts = [pool.sum_allocatable(key) for pool in by_name.values()]
+        if None not in amounts:
+            limits[key] = quantity_from_nanos(sum(filter(None, amounts)), QuantityFormat.DECIMAL_SI)
     noun = "node profile" if len(names) == 1 else "node profiles"
     budget = Budget(f"{noun} {join_truncated(by_name)}", ResourceList(limits))
     return NodeLoad(budget, Demand(members), by_name, members)
@@ -280,10 +309,22 @@ class ClusterLoads:
     demand: Demand = Demand()  # noqa: RUF009
     """All pods, including those that can use a pool of unknown size."""
 
+    def find_load(self, profiles: frozenset[str]) -> NodeLoad:
+        """Return the load on any profiles that have a bound, even if no pod uses just those."""
+        if profiles in self.loads:
+            return self.loads[profiles]
+        parts = (i for names, i in self.loads.items() if len(names) == 1 and names <= profiles)
+        return build_node_load(chain(*(part.pools.values() for part in parts)), self.shares)
+
     @property
     def shares(self) -> Sequence[NodeShare]:
         """The shares of `demand`."""
         return cast("Sequence[NodeShare]", self.demand.shares)
+
+    @property
+    def pools(self) -> Mapping[str, Pool]:
+        """The pools by the name of their profile."""
+        return {name: pool for load in self.loads.values() for name, pool in load.pools.items()}
 
     @cached_property
     def excesses(self) -> Mapping[frozenset[str], NodeLoad]:
@@ -328,11 +369,15 @@ def compute_node_loads(whole: EvaluatedCluster) -> ClusterLoads:
     pools = {i.node.name: Pool(i, i.node.bound) for i in whole.kubelets if i.node.bound}
     if not pools or find_obstacle(whole):
         return ClusterLoads({})
-    demand = count_node_demand(whole)
+    return build_cluster_loads(pools, count_node_demand(whole))
+
+
+def build_cluster_loads(pools: Mapping[str, Pool], demand: Demand) -> ClusterLoads:
+    """Return the loads of a demand on some pools, by the name of their profile."""
     shares = cast("Sequence[NodeShare]", demand.shares)
     daemons = [share for share in shares if share.is_daemon]
     by_set = group_by((i for i in shares if not i.is_daemon), attrgetter("profiles"))
-    fixed = {name for name, pool in pools.items() if pool.node.max_count}
+    fixed = {name for name, pool in pools.items() if pool.node.has_maximum}
     sets = {frozenset([name]) for name in pools}
     for names in (set(pools), fixed):
         eligible = [profiles for profiles in by_set if profiles <= names]

@@ -18,6 +18,7 @@ from typing import NamedTuple, Self
 from qoslint.analysis.budgets.amounts import format_limit, format_total
 from qoslint.analysis.budgets.loads import Demand, Load, Need, Share
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.core.results.findings import Basis
 from qoslint.k8s.api.quantity import Quantity
 
 
@@ -75,6 +76,7 @@ class BlockedActivity(NamedTuple):
     activity: Activity
     share: Share
     key: str
+    basis: Basis = Basis.PROOF
 
 
 class BudgetId(NamedTuple):

@@ -16,6 +16,7 @@ from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.lookup import find_project
 from qoslint.config.overrides import configure
+from qoslint.config.records import is_record
 from qoslint.config.snapshot import Snapshot, build_default_name, read_snapshot
 from qoslint.core.errors import ConfigError, UsageError
 from qoslint.core.schema import Json
@@ -195,7 +196,7 @@ def _read_previous(output: str) -> Snapshot | None:
 def _describe_contents(data: Json) -> str:
     entries = data["usage"].values()
     counts = {
-        "object": len(data["objects"]),
+        "object": sum(not is_record(item) for item in data["objects"]),
         "node pool": len(data["nodes"]),
         "measured container": sum("memory" in entry for entry in entries),
         "OOM kill": sum(entry.get("oomKills", 0) for entry in entries),

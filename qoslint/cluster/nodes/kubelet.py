@@ -83,6 +83,12 @@ class Kubelet:
         reserved = compute_uncertain_reservation(self.node, self.configuration.kube_reserved)
         return self.node.max_memory_bytes - self.node.memory_bytes + reserved
 
+    @property
+    def allocatable(self) -> ResourceList:
+        """The allocatable resources of the profile's smallest node, which every view shows."""
+        allocatable = self.resources.allocatable
+        return NO_RESOURCES if allocatable is None else allocatable.allocatable
+
     @cached_property
     def max_allocatable(self) -> ResourceList:
         """An upper bound on the allocatable resources of the profile's nodes.
@@ -90,15 +96,10 @@ class Kubelet:
         Nodes of an approximate profile vary in memory. A larger node never withholds less, because
         thresholds are quantities or percentages.
         """
-        allocatable = self.resources.allocatable
-        if allocatable is None:
-            return NO_RESOURCES
-        if not (extra_bytes := self.memory_margin):
-            return allocatable.allocatable
-        memory = allocatable.allocatable[MEMORY] + new_quantity(
-            extra_bytes, QuantityFormat.BINARY_SI
-        )
-        return allocatable.allocatable.with_items({MEMORY: memory})
+        if not (self.allocatable and self.memory_margin):
+            return self.allocatable
+        margin = new_quantity(self.memory_margin, QuantityFormat.BINARY_SI)
+        return self.allocatable.with_items({MEMORY: self.allocatable[MEMORY] + margin})
 
     @property
     def max_memory_before_pressure(self) -> int | None:

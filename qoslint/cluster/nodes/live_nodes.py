@@ -92,6 +92,8 @@ class ImportedProfiles(NamedTuple):
     notes: tuple[str, ...]
     kubernetes: str | None = None
     """The minor version of the newest kubelet, which that of the API server cannot be below."""
+    members: tuple[tuple[str, ...], ...] = ()
+    """The names of the nodes of each profile."""
 
 
 class _LiveNode(NamedTuple):
@@ -104,10 +106,11 @@ class _LiveNode(NamedTuple):
     """Billionths of CPU, memory and storage that reservations and hard thresholds deduct."""
 
 
-def import_node_profiles(documents: Iterable[Json]) -> ImportedProfiles:
+def import_node_profiles(documents: Iterable[Json], default_name: str = "") -> ImportedProfiles:
     """Build one profile per type of node in `documents`.
 
     Each document is a node list, a node, or a `/configz` response that applies to all nodes.
+    A profile that no label names gets `default_name`, or else the name of its first node.
 
     Raises:
         NodeImportError: There is no node, an invalid capacity, or more than one `/configz`.
@@ -128,7 +131,7 @@ def import_node_profiles(documents: Iterable[Json]) -> ImportedProfiles:
 
     groups = _group_by_type(nodes)
     profiles, notes = [], []
-    for name, group in zip(_name_groups(groups), groups, strict=True):
+    for name, group in zip(_name_groups(groups, default_name), groups, strict=True):
         profile = {"name": name, **_build_profile(group)}
         if configs:
             profile["kubelet"] = _extract_kubelet_fields(configs[0], _find_newest_version(group))
@@ -140,7 +143,10 @@ def import_node_profiles(documents: Iterable[Json]) -> ImportedProfiles:
             )
         profiles.append(profile)
     version = _find_newest_version(nodes)
-    return ImportedProfiles(tuple(profiles), tuple(notes), str(version) if version else None)
+    members = tuple(tuple(node.name for node in group) for group in groups)
+    return ImportedProfiles(
+        tuple(profiles), tuple(notes), str(version) if version else None, members
+    )
 
 
 def _group_by_type(nodes: Iterable[_LiveNode]) -> list[list[_LiveNode]]:
@@ -281,13 +287,13 @@ def _find_smallest_node(group: Iterable[_LiveNode], resource: str) -> _LiveNode:
     return min(reporting, key=lambda node: node.varying.get(resource, node.varying[MEMORY]).nanos)
 
 
-def _name_groups(groups: Iterable[list[_LiveNode]]) -> Iterator[str]:
+def _name_groups(groups: Iterable[list[_LiveNode]], default_name: str) -> Iterator[str]:
     """Yield the pool, instance type or first node of each group, numbering repeated names."""
     counts = Counter[str]()
     for first, *_ in groups:
         labels = as_mapping(first.common.get("labels"))
         names = [as_str(labels[label]) for label in _NAME_LABELS if labels.get(label)]
-        name = names[0] if names else first.name
+        name = names[0] if names else default_name or first.name
         counts[name] += 1
         yield name if counts[name] == 1 else f"{name}-{counts[name]}"
 

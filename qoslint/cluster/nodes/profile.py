@@ -122,6 +122,14 @@ class MemoryApproximation(NamedTuple):
     max_memory: Quantity
 
 
+class MixedNodes(NamedTuple):
+    """The allocatable resources of a recorded pool whose nodes differ in them."""
+
+    total: ResourceList
+    largest: ResourceList
+    """The most that one node has of each. The profile describes the node with the most memory."""
+
+
 @dataclass(frozen=True, slots=True)
 class NodeProfile:
     """A type of node. Equality ignores `ref`."""
@@ -153,6 +161,11 @@ class NodeProfile:
     """The number of such nodes. None if unspecified."""
     max_count: int | None = None
     """The most nodes that the pool can have. None if unspecified."""
+    max_count_ref: FieldRef | None = field(default=None, compare=False)
+    """The field that gives a recorded pool its `max_count`."""
+    is_fixed: bool = False
+    """Whether `fixedNodes` takes `count` for a maximum, which only warns."""
+    mixed: MixedNodes | None = field(default=None, compare=False)
     has_all_labels: bool = True
     """False if the node may have any other label, as when --node names only an instance type."""
     has_other_profiles: bool = False
@@ -186,7 +199,13 @@ class NodeProfile:
     @property
     def bound(self) -> int | None:
         """The most nodes that the pool can have or, if that is unspecified, has today."""
-        return self.max_count or self.count
+        # A snapshot can show more nodes than the configuration allows.
+        return max(self.max_count, self.count or 0) if self.max_count else self.count
+
+    @property
+    def has_maximum(self) -> bool:
+        """Whether the pool is stated not to grow beyond its `bound`."""
+        return bool(self.max_count) or self.is_fixed
 
     @property
     def memory_bytes(self) -> int:

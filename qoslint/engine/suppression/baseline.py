@@ -22,7 +22,7 @@ from qoslint.core.results.findings import Baseline, Finding, FindingKey, Notice
 from qoslint.core.results.gaps import GapCause
 from qoslint.core.results.report import Report
 from qoslint.core.text import format_count
-from qoslint.engine.deduplication import ViolationGroups, build_finding_key
+from qoslint.engine.deduplication import ESTIMATE_SUFFIX, ViolationGroups, build_finding_key
 from qoslint.engine.runner import Violation
 from qoslint.engine.suppression.coverage import ScanCoverage
 from qoslint.source.locations import DocumentIndex
@@ -184,10 +184,14 @@ def report_stale_entries(stale: Mapping[FindingKey, int]) -> Iterator[Notice]:
 def find_stale_entries(
     missing: Mapping[FindingKey, int], rules: Container[str], scanned: ScanCoverage
 ) -> Mapping[FindingKey, int]:
-    """Return the `missing` entries whose rule ran and whose object was fully checked."""
+    """Return the `missing` entries whose rule ran and whose object was fully checked.
+
+    An estimate is never stale, because it also ends when its snapshot gets old.
+    """
     owners = scanned.checked_labels if missing and not scanned.is_complete else ()
     return {
         key: count
         for key, count in missing.items()
+        if not key.field.endswith(ESTIMATE_SUFFIX)
         if key.rule in rules and (scanned.is_complete or (key.cluster, key.object) in owners)
     }

@@ -14,7 +14,7 @@ from typing import TypeAlias
 
 from qoslint.analysis.budgets.loads import Load
 from qoslint.cluster.assembly.cluster import Cluster
-from qoslint.core.results.findings import Severity
+from qoslint.core.results.findings import Basis, Severity
 from qoslint.diff.budget_pairs import Growth, LoadChange
 from qoslint.diff.matching import ClusterPair, pair_clusters
 from qoslint.engine.runner import Violation
@@ -43,6 +43,8 @@ class BudgetEvidence:
     def complete(self, violation: Violation) -> Violation:
         """Return the violation with its evidence, if the change is what exceeds its budget."""
         judged = self._compare(violation)
+        if violation.basis is not Basis.PROOF:
+            return judged
         if judged.severity is Severity.ERROR or not self._may_hide_growth(violation):
             return judged
         if violation.full_nodes and not self._restored._has_growth(violation):
@@ -59,6 +61,8 @@ class BudgetEvidence:
                 continue
             growth = self._put_certain_first(change.growth, cluster)
             violation = _blame_growth(violation, growth, change)
+            if violation.basis is not Basis.PROOF:
+                continue  # Only a proof is evidence.
             if violation.rule.configured_severity or hidden.has_budget(change):
                 continue
             proven = budgets.find_proven_load(change, clusters, hidden.find_shares(change))
@@ -95,7 +99,8 @@ class BudgetEvidence:
         """Return whether a budget newly lacks the room, or lacks more of it than at the base."""
         budgets, clusters = self._choose(violation)
         if (nodes := violation.full_nodes) and nodes.is_rollout:
-            return not (clusters.before and has_blocked_update(clusters.before, nodes.profiles))
+            before = clusters.before
+            return not (before and has_blocked_update(before, nodes.profiles, violation.basis))
         changes = budgets.iter_changes(violation, clusters)
         return any(change.is_worse or self._has_resumed_part(change.after) for change in changes)
 

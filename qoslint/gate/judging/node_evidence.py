@@ -11,11 +11,13 @@ from qoslint.analysis.budgets.growth import keep_base_figures
 from qoslint.analysis.budgets.loads import Demand, Load, Omission, Share
 from qoslint.analysis.budgets.node_balances import NodeBalance, list_node_balances
 from qoslint.analysis.budgets.node_problems import suggest_room
+from qoslint.analysis.budgets.node_room import compute_node_room
 from qoslint.analysis.budgets.node_shares import NodeShare, has_several_environments
 from qoslint.analysis.budgets.nodes import NodeLoad, compute_node_loads
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.results.doubts import Doubt, DoubtKind
+from qoslint.core.results.findings import Basis
 from qoslint.core.results.verdicts import Evidence, Fault
 from qoslint.core.text import join_truncated
 from qoslint.diff.budget_pairs import Growth, LoadChange, pair_budgets
@@ -41,11 +43,12 @@ class NodeEvidence:
         nodes = violation.full_nodes
         if nodes is None or nodes.is_rollout:
             return
-        old, new = self._index_pairs(clusters)[nodes.profiles]
+        basis, before = violation.basis, clusters.before
+        old, new = self._index_pairs(clusters, basis)[nodes.profiles]
         former = _list_former_profiles(clusters, nodes.profiles)
-        excesses = compute_node_loads(clusters.before).excesses if clusters.before else {}
+        excesses = compute_node_room(before, basis).last.excesses if before else {}
         overlapping = [load for profiles, load in excesses.items() if profiles & former]
-        yield LoadChange(old.load if old else None, new.load, overlapping)
+        yield LoadChange(old.total if old else None, new.total, overlapping)
 
     def find_proven_load(
         self, change: LoadChange, clusters: ClusterPair, hidden: frozenset[Hashable]
@@ -144,10 +147,10 @@ def advise_on_growth(
 
 
 def _pair_nodes(
-    clusters: ClusterPair,
+    clusters: ClusterPair, basis: Basis
 ) -> Mapping[frozenset[str], tuple[NodeBalance | None, NodeBalance]]:
-    pairs = pair_budgets(*(list_node_balances(side) if side else [] for side in clusters))
-    return {new.load.profiles: (old, new) for old, new in pairs if new}
+    pairs = pair_budgets(*(list_node_balances(side, basis) if side else [] for side in clusters))
+    return {new.profiles: (old, new) for old, new in pairs if new}
 
 
 def _list_former_profiles(clusters: ClusterPair, profiles: frozenset[str]) -> set[str]:
@@ -159,9 +162,9 @@ def _list_former_profiles(clusters: ClusterPair, profiles: frozenset[str]) -> se
     return known
 
 
-def has_blocked_update(cluster: EvaluatedCluster, profiles: frozenset[str]) -> bool:
+def has_blocked_update(cluster: EvaluatedCluster, profiles: frozenset[str], basis: Basis) -> bool:
     """Return whether an update stalls on some nodes, as it does where the replicas do not fit."""
-    loads = compute_node_loads(cluster)
+    loads = compute_node_room(cluster, basis).last
     full = (*loads.excesses, *(load.profiles for load, _ in loads.stalled_updates))
     return not all(map(profiles.isdisjoint, full))
 

@@ -20,7 +20,7 @@ _KNOWN_KEYS = frozenset(
         *("exclude", "expect", "featureGates", "fetch", "headroom", "helmVersion", "injectors"),
         *("ignoreFields", "kinds", "kubernetes", "mutators", "renderer", "revisions", "rules"),
         *("annotations", "autopilot", "complete", "destination", "labels", "name", "namespace"),
-        *("clusters", "nodes", "paths", "snapshot"),
+        *("clusters", "fixedNodes", "nodes", "paths", "snapshot"),
     }
 )
 """The keys of the file and of a cluster that name no path, or only those that are listed below."""

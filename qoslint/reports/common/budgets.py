@@ -8,6 +8,7 @@ from qoslint.analysis.budgets.amounts import format_exact
 from qoslint.analysis.budgets.claims import ClaimOmission
 from qoslint.analysis.budgets.loads import Omission, Share
 from qoslint.analysis.budgets.room import KeyBalance
+from qoslint.core.results.findings import Basis
 from qoslint.k8s.admission.object_counts import POD_KIND, find_counted_kind
 from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.reports.common.documents import BudgetKeyJson, BudgetUserJson
@@ -27,6 +28,10 @@ OMISSION_LABELS: dict[str, str] = {
     Omission.REPEATED: "workloads without a namespace that may be copies of their namesakes",
     Omission.ELSEWHERE: "pods that can also use other nodes",
     ClaimOmission.REJECTED_SIZE: "claim sizes that the API server rejects",
+}
+NO_ROOM = {
+    Basis.PROOF: "No room is left for",
+    Basis.MACHINE: "Depending on the machine, no room is left for",
 }
 UNKNOWN_CLASS = "Counted for every key except those of a storage class, since the class is unknown"
 CREATED_OBJECTS = "Objects that controllers create are not counted."

@@ -6,14 +6,16 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from qoslint.analysis.budgets.claims import ClaimOmission
 from qoslint.analysis.budgets.node_balances import NodeBalance
-from qoslint.analysis.budgets.node_problems import describe_excess
+from qoslint.analysis.budgets.node_problems import describe_shortage
 from qoslint.analysis.budgets.room import Activity, Balance, BlockedActivity
 from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import Basis
 from qoslint.core.results.report import BudgetSummary
 from qoslint.core.text import join_truncated
 from qoslint.diff.budgets import BudgetChange, KeyChange
 from qoslint.reports.common.budgets import (
     CREATED_OBJECTS,
+    NO_ROOM,
     OMISSION_LABELS,
     UNKNOWN_CLASS,
     select_object_keys,
@@ -90,12 +92,14 @@ def _describe_budget(change: BudgetChange) -> Iterator[str]:
         yield _KEPT_CLAIMS
     for item in change.keys:
         yield f"{item.key}: {describe_change(item.before, item.after)}"
-    if isinstance(change.after, NodeBalance) and change.after.is_exceeded:
-        if not any(item.is_exceeded for item in change.keys):  # The figures would look like room.
-            yield f"The pods cannot all run: {describe_excess(change.after.load)}"
+    if isinstance(change.after, NodeBalance) and (excess := change.after.excess):
+        looks_like_room = not any(item.is_exceeded for item in change.keys)
+        if looks_like_room or excess.basis is Basis.MACHINE:
+            yield f"The pods {describe_shortage(excess)}"
     elif isinstance(change.before, NodeBalance) and change.ends_excess:
         yield "No shortage is found any more"
-    yield from (f"No room is left for {text}" for text in _name_activities(change.blocked))
+    for basis, blocked in group_by(change.blocked, lambda item: item.basis).items():
+        yield from (f"{NO_ROOM[basis]} {text}" for text in _name_activities(blocked))
     yield from (f"There is room again for {text}" for text in _name_activities(change.unblocked))
     if change.movers:
         yield f"Changed by {join_truncated(change.movers)}"

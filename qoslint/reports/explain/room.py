@@ -12,14 +12,14 @@ from qoslint.analysis.budgets.node_balances import (
     is_part_of_environments,
     list_node_balances,
 )
-from qoslint.analysis.budgets.node_problems import describe_excess
+from qoslint.analysis.budgets.node_problems import CANNOT, describe_excess, describe_shortage
 from qoslint.analysis.budgets.node_shares import Obstacle, find_obstacle
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.core.grouping import group_by
-from qoslint.core.results.findings import FieldRef, Location
+from qoslint.core.results.findings import Basis, FieldRef, Location
 from qoslint.core.text import format_count
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.kubelet.allocatable import PODS
@@ -84,6 +84,8 @@ class NodeSetJson(TypedDict):
     notCounted: OmissionsJson
     shortage: str | None
     """Why the pods cannot all run. None does not prove that they can."""
+    possibleShortage: str | None
+    """Why they may not all run, if nothing proves it."""
     keys: list[BudgetKeyJson]
     """The resources, with the `maxCount` of each profile, or else its `count`."""
     blockedRollouts: list[str]
@@ -173,7 +175,12 @@ def build_room_document(found: FoundNodes) -> RoomDocument:
 
 
 def _serialize_set(balance: NodeBalance, at: LocationJson) -> NodeSetJson:
-    load, limits = balance.load, balance.memory_limits
+    load, limits, loss = balance.load, balance.memory_limits, balance.excess_after_node_loss
+    shortage = possible_shortage = None
+    if (excess := balance.excess) and excess.basis is Basis.PROOF:
+        shortage = describe_excess(excess.load)
+    elif excess:
+        possible_shortage = describe_excess(excess.load)
     return {
         "profiles": list(load.pools),
         "cluster": balance.cluster.name,
@@ -182,7 +189,8 @@ def _serialize_set(balance: NodeBalance, at: LocationJson) -> NodeSetJson:
         "count": balance.today.size if load.has_count else None,
         "maxCount": load.size if load.has_maximum else None,
         "notCounted": dict(balance.omissions),
-        "shortage": describe_excess(load) if load.is_exceeded else None,
+        "shortage": shortage,
+        "possibleShortage": possible_shortage,
         "keys": list(map(serialize_key, balance.keys.values())),
         "blockedRollouts": [item.share.label for item in balance.blocked],
         "memoryLimits": {
@@ -193,7 +201,7 @@ def _serialize_set(balance: NodeBalance, at: LocationJson) -> NodeSetJson:
             "summary": describe_memory_limits(balance),
         },
         "oneNodeLost": {
-            "hasShortage": balance.after_node_loss.is_exceeded,
+            "hasShortage": loss is not None and loss.basis is Basis.PROOF,
             "summary": describe_node_loss(balance),
         },
         "workloads": [serialize_user(share, balance.keys) for share in load.shares],
@@ -238,8 +246,9 @@ def describe_node_loss(balance: NodeBalance) -> str:
     fullest = max(balance_resources(load).values(), key=lambda item: item.fullness)
     unit = PODS if fullest.key == PODS else f"of {format_resource_name(fullest.key)}"
     figures = f"{describe_need(fullest)} {unit}"
+    excess = balance.excess_after_node_loss
+    if excess is None:
+        return f"no shortage found: at least {figures}."
     if fullest.is_exceeded:
-        return f"the pods cannot all run: {figures}."
-    if load.is_exceeded:
-        return f"the pods cannot all run: {describe_excess(load, 'the other')}."
-    return f"no shortage found: at least {figures}."
+        return f"the pods {CANNOT[excess.basis]} all run: {figures}."
+    return f"the pods {describe_shortage(excess, 'the other')}."

@@ -21,7 +21,7 @@ from qoslint.core.text import format_count, join_truncated
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.source.edit.annotated_yaml import format_flow_value
 from qoslint.usage.snapshot.kubectl import UNREADABLE, Kubectl, RequestError
-from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
+from qoslint.usage.snapshot.objects import build_pools, record_mixed_pool, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus
 from qoslint.usage.snapshot.queries import read_kills, read_usages, require_own_cluster
 from qoslint.usage.snapshot.usage import ContainerUsage, UsageEntries, WorkloadUsage
@@ -121,12 +121,12 @@ def collect_snapshot(
     digest = _read_digest(kubectl)
     recorded_digest = _require_same_cluster(previous, digest)
     reader = _ClusterReader(kubectl, sorted(set(namespaces)))
-    nodes = build_pool_profiles(reader.list_objects(_NODES))
+    pools = build_pools(reader.list_objects(_NODES))
     objects = _read_objects(reader)
     autoscalers = _read_autoscalers(reader)
     vertical_autoscalers = _read_vertical_autoscalers(kubectl, reader)
     _read_workloads(reader, usage)
-    if not (nodes or objects or usage.unique_pods):
+    if not (pools or objects or usage.unique_pods):
         raise SnapshotError("found nothing to read; check your permissions, or pass --namespace")
     if prometheus:
         _read_history(prometheus, window, usage)
@@ -148,8 +148,8 @@ def collect_snapshot(
         "window": window,
         "unconfirmed": prometheus is not None and not any(usage.unique_pods.values()),
         "incomplete": dict(sorted(reader.incomplete.items())),
-        "nodes": nodes,
-        "objects": objects,
+        "nodes": [pool.profile for pool in pools],
+        "objects": [*objects, *filter(None, map(record_mixed_pool, pools))],
         "autoscalers": autoscalers,
         "verticalAutoscalers": vertical_autoscalers,
         "usage": entries,

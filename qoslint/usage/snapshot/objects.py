@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from operator import attrgetter
+from typing import NamedTuple
 
 from qoslint.cluster.mutation.injectors import load_injectors
 from qoslint.cluster.nodes.live_nodes import POOL_LABELS, import_node_profiles
 from qoslint.cluster.nodes.placement import HOSTNAME_LABEL, WELL_KNOWN_LABELS
+from qoslint.config.records import API_VERSION, POOL_KIND
 from qoslint.core.fields import as_list, as_string_map, get_field, get_str
 from qoslint.core.schema import Json
 from qoslint.k8s.api.quantity import quantity_from_json
@@ -37,6 +40,8 @@ _NODE_FIELDS = (
     "status.allocatable",
     "status.nodeInfo.operatingSystem",
 )
+_LIVE_NODE_FIELDS = ("metadata.name", "metadata.labels", "status.addresses", *_NODE_FIELDS)
+"""What is kept in memory, but not written."""
 _IP_ADDRESS = re.compile(r"[0-9]{1,3}([.-])[0-9]{1,3}\1[0-9]{1,3}\1[0-9]{1,3}")
 _ZONE_SUFFIXES = ("/zone", "/zone-id")
 
@@ -96,34 +101,59 @@ def _build_daemon_set_spec(live_pod: Json) -> Json:
     }
 
 
-def build_pool_profiles(live_nodes: Iterable[Json]) -> list[Json]:
-    """Return a node profile for each pool, sorted by name.
+class NodePool(NamedTuple):
+    """The profile of a pool, and its live nodes."""
 
-    Nodes without a pool label form a pool if they are alike.
-    """
-    pools: dict[str, list[Json]] = {}
+    profile: Json
+    nodes: Sequence[Json]
+
+
+def build_pools(live_nodes: Iterable[Json]) -> list[NodePool]:
+    """Return the pools, sorted by name. Nodes without a pool label form one if they are alike."""
+    live_by_name: dict[str, Json] = {}
+    by_label: dict[str, list[Json]] = {}
     for live in live_nodes:
         if get_field(live, "status", "capacity", "memory"):  # A node that is joining has none.
             node = _reduce_node(live)
             labels = node["metadata"]["labels"]
-            pool = next((labels[key] for key in POOL_LABELS if labels.get(key)), "")
-            pools.setdefault(pool, []).append(node)
-    profiles: list[Json] = []
-    if others := pools.pop("", None):
-        profiles += import_node_profiles(sorted(others, key=_node_sort_key)).profiles
-    profiles += map(_build_pool_profile, pools.values())
-    return sorted(profiles, key=lambda profile: profile["name"])
+            label = next((labels[key] for key in POOL_LABELS if labels.get(key)), "")
+            by_label.setdefault(label, []).append(node)
+            live_by_name[live["metadata"]["name"]] = _copy_fields(live, _LIVE_NODE_FIELDS)
+    groups: list[tuple[Json, Iterable[str]]] = []
+    if others := by_label.pop("", None):
+        imported = import_node_profiles(sorted(others, key=_node_sort_key), "node")
+        groups += zip(imported.profiles, imported.members, strict=True)
+    for nodes in by_label.values():
+        groups.append((_build_pool_profile(nodes), [node["metadata"]["name"] for node in nodes]))
+    pools = [NodePool(profile, [live_by_name[i] for i in names]) for profile, names in groups]
+    return sorted(pools, key=lambda pool: pool.profile["name"])
+
+
+def record_mixed_pool(pool: NodePool) -> Json | None:
+    """Return the record of the resources in which a pool's nodes differ, if there are any."""
+    total, largest = {}, {}
+    for key in sorted(pool.profile["capacity"]):
+        amounts = [get_field(node, "status", "allocatable", key) or 0 for node in pool.nodes]
+        quantities = sorted(map(quantity_from_json, amounts), key=attrgetter("nanos"))
+        if quantities[0].nanos < quantities[-1].nanos:
+            total[key] = sum(quantities[1:], quantities[0]).canonical()
+            largest[key] = quantities[-1].canonical()
+    if not total:
+        return None
+    header = {"apiVersion": API_VERSION, "kind": POOL_KIND}
+    return header | {"metadata": {"name": pool.profile["name"]}, "total": total, "largest": largest}
 
 
 def _reduce_node(live: Json) -> Json:
-    """Drop everything that identifies the machine or its zone."""
+    """Drop everything that identifies the machine or its zone, except the name."""
     addresses = as_list(get_field(live, "status", "addresses"))
     identities = {live["metadata"]["name"], *(get_str(item, "address") for item in addresses)}
     labels = {}
     for key, value in live["metadata"].get("labels", {}).items():
         if not (value in identities or _IP_ADDRESS.search(value) or key.endswith(_ZONE_SUFFIXES)):
             labels[key] = value
-    return {"metadata": {"name": "node", "labels": labels}, **_copy_fields(live, _NODE_FIELDS)}
+    metadata = {"name": live["metadata"]["name"], "labels": labels}
+    return {"metadata": metadata, **_copy_fields(live, _NODE_FIELDS)}
 
 
 def _build_pool_profile(nodes: list[Json]) -> Json:
@@ -142,4 +172,6 @@ def _build_pool_profile(nodes: list[Json]) -> Json:
 
 
 def _node_sort_key(node: Json) -> tuple[int, str]:
-    return quantity_from_json(node["status"]["capacity"]["memory"]).value(), json.dumps(node)
+    """Order nodes without their names, so that a replaced node changes nothing."""
+    unnamed = {**node, "metadata": {"labels": node["metadata"]["labels"]}}
+    return quantity_from_json(node["status"]["capacity"]["memory"]).value(), json.dumps(unnamed)

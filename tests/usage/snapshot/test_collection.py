@@ -11,7 +11,7 @@ import pytest
 from qoslint.core.errors import SnapshotError
 from qoslint.source.document import load_yaml
 from qoslint.usage.snapshot.kubectl import Kubectl, RequestError
-from qoslint.usage.snapshot.objects import build_pool_profiles, reduce_object
+from qoslint.usage.snapshot.objects import build_pools, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus
 from qoslint.usage.snapshot.usage import ContainerUsage, OomKill, UsageHistory, WorkloadUsage
 from tests.builders import build_object, deployment
@@ -24,6 +24,10 @@ VPA_API = "/apis/autoscaling.k8s.io/v1"
 WEB = "shop/Deployment/web/app"
 ROLLOUT = "shop/Rollout/web/app"
 FILE = "qoslint-snapshot.yaml"
+
+
+def build_pool_profiles(nodes):
+    return [pool.profile for pool in build_pools(nodes)]
 
 
 @pytest.fixture

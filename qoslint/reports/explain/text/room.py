@@ -6,12 +6,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from operator import attrgetter
 
 from qoslint.analysis.budgets.node_balances import NodeBalance
-from qoslint.analysis.budgets.node_problems import describe_excess
+from qoslint.analysis.budgets.node_problems import describe_shortage
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import Basis
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_truncated
-from qoslint.reports.common.budgets import OMISSION_LABELS
+from qoslint.reports.common.budgets import NO_ROOM, OMISSION_LABELS
 from qoslint.reports.common.console import Block, join, render, styled
 from qoslint.reports.common.nodes import describe_size
 from qoslint.reports.common.prose import append_location, format_clusters
@@ -77,11 +78,9 @@ def _build_body(balance: NodeBalance, first: NodeBalance, style: Style) -> Itera
 
     yield tabulate_keys(balance.keys.values(), "RESOURCE", "ALLOCATABLE")
     yield ""
-    if load.is_exceeded:
-        yield from (styled(f"The pods cannot all run: {describe_excess(load)}.", "error"), "")
-    elif stalled := [item.share.label for item in balance.blocked]:
-        text = f"No room is left for a rollout of {join_names(stalled, style)}."
-        yield from (styled(text, "warning"), "")
+    is_proved = balance.excess is not None and balance.excess.basis is Basis.PROOF
+    for text in describe_lack_of_room(balance, style):
+        yield from (styled(text, "error" if is_proved else "warning"), "")
     yield f"Memory limits:  {describe_memory_limits(balance)}"
     yield f"One node lost:  {describe_node_loss(balance)}"
 
@@ -95,6 +94,15 @@ def _build_body(balance: NodeBalance, first: NodeBalance, style: Style) -> Itera
     if len(own) < len(load.shares):
         yield ""
         yield "NEEDED includes the workloads that are listed under some of these profiles."
+
+
+def describe_lack_of_room(balance: NodeBalance, style: Style) -> Iterator[str]:
+    """Yield a sentence if the replicas do not fit, or else those about the blocked rollouts."""
+    if balance.excess:
+        yield f"The pods {describe_shortage(balance.excess)}."
+        return
+    for lack, items in group_by(balance.blocked, lambda item: NO_ROOM[item.basis]).items():
+        yield f"{lack} a rollout of {join_names([item.share.label for item in items], style)}."
 
 
 def _describe_omissions(omissions: Mapping[str, Sequence[str]], style: Style) -> Iterator[str]:

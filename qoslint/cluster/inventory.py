@@ -236,6 +236,7 @@ class Inventory:
             for item in discovery.invalid
             if item.source.rendered
         }
+        self.invalid_files = {i.source.path for i in discovery.invalid if not i.source.rendered}
         self._files = [item.object.file for item in self.items]
 
     @cached_property

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from qoslint.cluster.expectations import ConfiguredExpectations
 from qoslint.cluster.manifests.kinds import KindRegistry
 from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.records import Records
 from qoslint.cluster.mutation.injectors import VALUES_KEY, Injector, SizeSource
 from qoslint.cluster.mutation.mutations import MutatorOverride
 from qoslint.cluster.mutation.policies import POLICY_KINDS
@@ -71,6 +72,7 @@ class ClusterSpec(NamedTuple):
     """The name of the cluster's snapshot file, if it has one."""
     snapshot_objects: tuple[KubeObject, ...] = ()
     """The objects of the live cluster. They are context, unless Git defines them."""
+    records: Records | None = None
     pools: frozenset[str] = frozenset()
     """The names of the node pools that the snapshot records."""
     unnamed_snapshot: UnnamedSnapshot | None = None

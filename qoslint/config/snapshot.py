@@ -11,6 +11,7 @@ from functools import cached_property, lru_cache
 from pathlib import Path
 
 from qoslint.cluster.manifests.objects import KubeObject, iter_listed_objects
+from qoslint.cluster.manifests.records import MAX_AGE_DAYS, Records
 from qoslint.config.amounts import parse_field
 from qoslint.config.file import ConfigFile, check_value_limit, parse_config_text, read_input_text
 from qoslint.config.paths import list_files
@@ -18,7 +19,7 @@ from qoslint.config.records import API_VERSION, ParsedRecords, is_record, parse_
 from qoslint.core.errors import ConfigError, format_suggestion
 from qoslint.core.fields import as_list, as_mapping
 from qoslint.core.measurements import MeasuredUsage, UsageEvidence, UsageResource
-from qoslint.core.results.findings import Notice
+from qoslint.core.results.findings import Notice, ObjectId
 from qoslint.core.results.gaps import Gap, GapCause
 from qoslint.core.schema import Json
 from qoslint.core.span import FieldPath
@@ -27,7 +28,6 @@ from qoslint.gitops.destinations import clean_cluster_name
 from qoslint.k8s.api.features import KubernetesVersion
 from qoslint.source.document import Document
 
-MAX_AGE_DAYS = 30
 _AUTOSCALERS = {
     "horizontalpodautoscalers": "HorizontalPodAutoscalers",
     "verticalpodautoscalers": "VerticalPodAutoscalers",
@@ -72,6 +72,22 @@ class Snapshot:
         """The entries of `objects` that are not Kubernetes objects."""
         return parse_records(self.file)
 
+    @cached_property
+    def room(self) -> Records | None:
+        """The records of what takes room, or None if the file has none."""
+        _, quotas, workloads, unmatched, _ = self.records
+        if not (quotas or workloads or unmatched):
+            return None
+        source = ObjectId(self.file.name, 0, ())
+        whole = KubeObject(source, self.document, API_VERSION, "Snapshot", None, "", {})
+        namespaces = self.file.data.get("incomplete", {}).get("pods")
+        return Records(whole, self.date, namespaces, workloads, frozenset(unmatched), quotas)
+
+    @property
+    def is_only_for_room(self) -> bool:
+        """Whether it was taken without metrics, and is useful all the same."""
+        return self.room is not None and not any(item.hi is not None for item in self.usages)
+
     @property
     def vertically_scaled(self) -> set[tuple[str, ...]]:
         """The namespace, kind and name of each workload that a VerticalPodAutoscaler sizes."""
@@ -97,7 +113,10 @@ class Snapshot:
         if is_in_future(self.date):
             message = f"The snapshot's date, {self.date}, is in the future, so it lowers nothing."
             yield Notice(message, self.file.name)
-        if incomplete := self.file.data.get("incomplete"):
+        incomplete = dict(self.file.data.get("incomplete", {}))
+        if self.is_only_for_room:
+            incomplete.pop("metrics", None)
+        if incomplete:
             yield Notice(describe_incomplete(incomplete), self.file.name)
         yield from self.records.notices
 
@@ -162,6 +181,9 @@ class SnapshotReader:
         return snapshot
 
     def _read_field(self, field: FieldPath) -> Snapshot:
+        written = posixpath.join(self._config.directory, self._config.get_value(field))
+        if self._option and self._option.file.name == posixpath.normpath(written):
+            return self._option  # `qoslint snapshot` may not have written it yet.
         name = self._config.resolve_path(field)
         if name not in self._read:
             self._read[name] = read_snapshot(self._config.root / name, name)
@@ -212,12 +234,13 @@ def read_snapshot(path: Path, name: str) -> Snapshot:
     Raises:
         ConfigError: The file is unreadable or invalid.
     """
-    return _parse_snapshot(read_input_text(path, name), name)
+    return parse_snapshot(read_input_text(path, name), name)
 
 
 # Both revisions of a change then have the same object, which shows that it did not change.
 @lru_cache(maxsize=64)
-def _parse_snapshot(text: str, name: str) -> Snapshot:
+def parse_snapshot(text: str, name: str) -> Snapshot:
+    """Like `read_snapshot`, for the text of the file."""
     file = parse_config_text(text, Path(), name, "")
     if "snapshotVersion" not in as_mapping(file.data):
         raise ConfigError(f"{name}:1: the file was not written by `qoslint snapshot`")

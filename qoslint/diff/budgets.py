@@ -113,10 +113,10 @@ def _compare_keys(
             yield change
 
 
-def _list_figures(balance: KeyBalance | None) -> tuple[int, Need | None] | None:
+def _list_figures(balance: KeyBalance | None) -> tuple[int, int, Need | None] | None:
     if balance is None:
         return None
-    return balance.limit.nanos, _omit_rollout(balance.need) if balance.need else None
+    return balance.limit.nanos, balance.total, _omit_rollout(balance.need) if balance.need else None
 
 
 def _omit_rollout(need: Need) -> Need:

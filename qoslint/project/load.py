@@ -146,6 +146,9 @@ def _evaluate_revisions(revisions: Iterable[tuple[RevisionLoader, RunSpec]]) -> 
         clusters = assemble_clusters(config.clusters, inventory, config.context_paths, at_base)
         with stage("evaluating pods"):
             evaluated = tuple(map(evaluate_cluster, clusters))
+        if state:
+            former = {item.cluster.name: item for item in state.all_clusters}
+            evaluated = tuple(replace(i, base=former.get(i.cluster.name)) for i in evaluated)
         state = ProjectState(run_spec, revision, discovery, inventory, evaluated, state)
     assert state is not None
     return state

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from qoslint.config.records import is_record
 from qoslint.core.schema import validate_json
 from qoslint.source.document import load_yaml
 from tests.builders import build_object, deployment
@@ -158,7 +159,8 @@ def test_documented_role_reads_everything_but_no_secrets(cluster, take_snapshot,
     assert "incomplete" not in data
     assert data["kubernetes"] == cluster.version
     assert [(node["name"], node["count"]) for node in data["nodes"]] == [("general", 2)]
-    names = [obj["metadata"]["name"] for obj in data["objects"] if obj["kind"] != "Namespace"]
+    objects = [obj for obj in data["objects"] if not is_record(obj)]
+    names = [obj["metadata"]["name"] for obj in objects if obj["kind"] != "Namespace"]
     assert names == ["bounds", "total", "high", "gvisor", "agent"]
     kill = {"oomKills": 1, "oomKilled": YESTERDAY, "oomLimit": "256Mi"}
     # These have about two hours of history, and no other metrics.
@@ -243,7 +245,8 @@ def test_namespace_only_user_leaves_the_rest_unknown(cluster, take_snapshot, rep
     assert "Not in the snapshot: nodes, priorityclasses and runtimeclasses;" in result.stderr
     assert "Cannot get the namespace kube-system" in result.stderr
     data = load_yaml((repository.root / FILE).read_text())
-    assert [obj["kind"] for obj in data["objects"]] == ["Namespace", "LimitRange"]
+    kinds = [obj["kind"] for obj in data["objects"] if not is_record(obj)]
+    assert kinds == ["Namespace", "LimitRange"]
     assert {key.partition("/")[0] for key in data["usage"]} == {"shop"}
     repository.write(
         {

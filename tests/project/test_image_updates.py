@@ -160,7 +160,10 @@ def test_old_finding_of_an_injected_container_is_reported(check_edit):
 
 def test_quota_of_a_snapshot_counts_the_unchanged_pods(check_edit):
     quota = builders.dump_object("v1", "ResourceQuota", "q", "shop", spec={"hard": {"pods": "3"}})
-    snapshot = {"qoslint-snapshot.yaml": format_snapshot({}, json.loads(quota))}
+    record = builders.dump_object(
+        "qoslint.dev/v1", "RecordedWorkload", "db", "shop", of="StatefulSet", pods=2, each={}
+    )
+    snapshot = {"qoslint-snapshot.yaml": format_snapshot({}, *map(json.loads, (quota, record)))}
     run = check_edit(build_files("snapshot") | snapshot, NEW_IMAGE)
     assert run.is_image_update
     assert run.text.startswith("4 pods")

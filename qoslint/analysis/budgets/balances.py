@@ -12,13 +12,14 @@ from dataclasses import dataclass
 from functools import cache, cached_property
 from itertools import chain
 from operator import attrgetter
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from qoslint.analysis.budgets.claims import ClaimOmission, name_claim_omission
-from qoslint.analysis.budgets.loads import Demand, Need, Omission, Share
+from qoslint.analysis.budgets.loads import Demand, Need, Omission, Origin, Share
 from qoslint.analysis.budgets.pods import name_workload
 from qoslint.analysis.budgets.quotas import QuotaLoad, index_quotas, iter_quota_loads
 from qoslint.analysis.budgets.reach import QuotaReach
+from qoslint.analysis.budgets.recorded import merge_users
 from qoslint.analysis.budgets.room import (
     Activity,
     Balance,
@@ -32,7 +33,7 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.core.grouping import group_by
-from qoslint.core.results.findings import FieldRef
+from qoslint.core.results.findings import Basis, FieldRef
 from qoslint.core.results.gaps import GapCause
 from qoslint.core.span import FieldPath
 from qoslint.discovery.targets import TargetStatus
@@ -44,6 +45,7 @@ from qoslint.k8s.api.pod import ResourceList
 _MAX_LIMIT = 10**100
 """A higher limit refuses nothing, and its figures can have more digits than a quantity may."""
 _NO_DEMAND = Demand()
+_Demands: TypeAlias = tuple[tuple[GroupKind, Demand], ...]
 
 
 class Neighbors(NamedTuple):
@@ -63,6 +65,25 @@ class QuotaUse:
 
     demands: Mapping[GroupKind, Demand]
     neighbors: Neighbors
+    totals: Mapping[GroupKind | None, Demand]
+    """The demands with what a snapshot records, for the kinds that it has records of."""
+
+    def find_total(self, key: str) -> Demand | None:
+        """Return the demand with the records, if there are any for a key."""
+        kind = find_counted_kind(key)
+        total = self.totals.get(kind)
+        if total is None or kind == POD_KIND:
+            return total
+        # The recorded quota may not have had this key.
+        return total if any(i.origin is Origin.SNAPSHOT for i in total.list_users(key)) else None
+
+    def list_all_users(self, keys: Sequence[str]) -> list[Share]:
+        """Like `list_users` for keys of one kind, but with the records."""
+        total = self.totals.get(find_counted_kind(keys[0])) if keys else None
+        if total is None:
+            return self.list_users(keys)
+        users = [share for share in total.shares if any(key in share.usage for key in keys)]
+        return merge_users(self.list_users(keys), users)
 
     def get_demand(self, kind: GroupKind | None) -> Demand:
         """Return the demand of one kind of object, which is empty if no key counts that kind."""
@@ -164,11 +185,20 @@ class QuotaBalance(Balance):
     @cached_property
     def keys(self) -> Mapping[str, KeyBalance]:
         """The limit and the need of each key."""
-        return {key: KeyBalance(key, self.hard[key], self.use.find_need(key)) for key in self.hard}
+        balances = {}
+        for key in self.hard:
+            balances[key] = KeyBalance(key, self.hard[key], self.use.find_need(key))
+            if total := self.use.find_total(key):
+                balances[key] = balances[key].with_total(self.get_demand(key), total)
+        return balances
 
     @property
     def omissions(self) -> Mapping[str, list[str]]:
         """The names of the workloads, objects and sources for each `Omission`."""
+        records = self.cluster.snapshot.records
+        lacks_pods = self.find_load(POD_KIND) and POD_KIND not in self.use.totals
+        if records and records.namespaces and lacks_pods:
+            return {**self.use.omissions, Omission.UNRECORDED: list(records.namespaces)}
         return self.use.omissions
 
     def has_tried(self, activity: BlockedActivity) -> bool:
@@ -180,7 +210,13 @@ class QuotaBalance(Balance):
     @cached_property
     def blocked(self) -> Sequence[BlockedActivity]:
         """The rollouts, Jobs, CronJobs and hooks for which QOS803 finds no room."""
-        return [item for load in self.loads for item in iter_blocked_activities(load)]
+        blocked = [item for load in self.loads for item in iter_blocked_activities(load)]
+        known = {(item.activity, item.share.name) for item in blocked}
+        for total in (load.total for load in self.loads if load.total and not load.shortfalls):
+            for item in iter_blocked_activities(total):
+                if (item.activity, item.share.name) not in known:
+                    blocked.append(item._replace(basis=Basis.RECORDS))
+        return blocked
 
     @cached_property
     def blocked_jobs(self) -> Mapping[Share, str]:
@@ -241,8 +277,8 @@ def iter_balances(
     failed = [i for i in cluster.inventory.targets if i.reason or (i.name, i.route) in broken]
 
     @cache
-    def get_use(demands: tuple[tuple[GroupKind, Demand], ...], neighbors: Neighbors) -> QuotaUse:
-        return QuotaUse(dict(demands), neighbors)
+    def get_use(demands: _Demands, neighbors: Neighbors, totals: _Demands) -> QuotaUse:
+        return QuotaUse(dict(demands), neighbors, dict(totals))
 
     for namespace in sorted(namespaces):
         for obj, quota in quotas[namespace].items():
@@ -250,7 +286,9 @@ def iter_balances(
             has_workloads, users = possible.find_users(obj, namespace)
             lost = frozenset(i.name for i in failed if _may_lack_users(i, obj, cluster))
             neighbors = Neighbors(has_workloads, users if own_loads else frozenset(), lost)
-            use = get_use(tuple((load.kind, load.demand) for load in own_loads), neighbors)
+            demands = tuple((load.kind, load.demand) for load in own_loads)
+            totals = tuple((load.kind, load.total.demand) for load in own_loads if load.total)
+            use = get_use(demands, neighbors, totals)
             hard = ResourceList(item for item in quota.hard.items() if item[1].nanos < _MAX_LIMIT)
             yield QuotaBalance(cluster, obj, hard, own_loads, use)
 

@@ -32,6 +32,17 @@ from qoslint.k8s.api.quantity import ZERO, Quantity
 _Share = TypeVar("_Share", bound="Share")
 
 
+class Origin(StrEnum):
+    """Where the figures of a share in a total with a snapshot come from."""
+
+    GIT = "Git"
+    SNAPSHOT = "snapshot"
+    BOTH = "both"
+    """The snapshot fills in what Git leaves to an autoscaler."""
+    UNMATCHED = "only Git"
+    """The cluster did not have it, so it is needed, but not in the total."""
+
+
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
 class Share:
     """Some equal pods, volume claims or other objects that use a budget."""
@@ -56,6 +67,7 @@ class Share:
     scalers: tuple[HorizontalAutoscaler, ...] = ()
     count_ref: FieldRef | None = None
     """The field that states `count`, if a workload has them."""
+    origin: Origin = Origin.GIT
 
     @property
     def sources(self) -> tuple[KubeObject, ...]:
@@ -122,6 +134,8 @@ class Omission(StrEnum):
     """Nothing states its namespace, so it may be a copy of a workload of the same name."""
     ELSEWHERE = auto()
     """It can also use other nodes."""
+    UNRECORDED = auto()
+    """It is outside the namespaces that a snapshot has read, which are named instead of it."""
 
 
 class Unknown(StrEnum):

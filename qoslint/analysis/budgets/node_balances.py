@@ -7,7 +7,7 @@ today's nodes: whether the memory limits can exceed them, and whether one of the
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import NamedTuple
@@ -16,11 +16,10 @@ from qoslint.analysis.budgets.loads import Demand, Omission
 from qoslint.analysis.budgets.node_keys import SLOTS, to_node_key
 from qoslint.analysis.budgets.node_room import Excess, NodeRoom, compute_node_room
 from qoslint.analysis.budgets.nodes import ClusterLoads, NodeLoad, build_node_load
+from qoslint.analysis.budgets.recorded import iter_unrendered
 from qoslint.analysis.budgets.room import Activity, Balance, BlockedActivity, BudgetId, KeyBalance
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.results.findings import Basis
-from qoslint.core.results.gaps import GapCause
 from qoslint.core.text import join_truncated
 from qoslint.eviction.usage import compute_max_memory
 from qoslint.k8s.api.pod import MEMORY
@@ -92,19 +91,27 @@ class NodeBalance(Balance):
     @cached_property
     def keys(self) -> Mapping[str, KeyBalance]:
         """The allocatable amount and the need of each resource."""
-        return balance_resources(self.load)
+        if not self.has_records:
+            return balance_resources(self.load)
+        keys = balance_resources(self.total) | balance_resources(self.load)
+        return {key: i.with_total(self.load.demand, self.total.demand) for key, i in keys.items()}
+
+    @property
+    def has_records(self) -> bool:
+        """Whether `total` includes what a snapshot records."""
+        return Basis.RECORDS in self.room.by_basis
 
     @cached_property
     def omissions(self) -> Mapping[str, list[str]]:
         """The names of the workloads and sources for each `Omission`."""
         profiles, elsewhere = self.load.profiles, []
-        for share in self.loads.shares:
+        for share in self.room.last.shares:
             is_split = share.profiles & profiles and not share.profiles <= profiles
             if is_split and share.count and not share.is_daemon:
                 elsewhere.append(share.label)
         if not elsewhere:
             return self.common_omissions
-        return {**self.common_omissions, Omission.ELSEWHERE: sorted(elsewhere)}
+        return {**self.common_omissions, Omission.ELSEWHERE: sorted(set(elsewhere))}
 
     @cached_property
     def blocked(self) -> Sequence[BlockedActivity]:
@@ -126,9 +133,10 @@ class NodeBalance(Balance):
     @property
     def is_idle(self) -> bool:
         """Whether a larger set has all that there is to show, since no replica needs just these."""
-        if self.is_exceeded or any(not share.is_daemon for share in self.load.shares):
+        shares = (*self.load.shares, *self.total.shares)
+        if self.is_exceeded or any(not share.is_daemon for share in shares):
             return False
-        return any(self.load.profiles < profiles for profiles in self.loads.loads)
+        return any(self.profiles < profiles for profiles in self.room.last.loads)
 
     @cached_property
     def excess(self) -> Excess | None:
@@ -212,7 +220,7 @@ def is_part_of_environments(
 
 
 def list_node_balances(
-    evaluated: EvaluatedCluster, last: Basis = Basis.MACHINE
+    evaluated: EvaluatedCluster, last: Basis = Basis.RECORDS
 ) -> list[NodeBalance]:
     """Return each set of profiles that QOS815 adds up in a cluster, whatever is selected of it."""
     whole = evaluated.whole or evaluated
@@ -220,19 +228,9 @@ def list_node_balances(
     names: dict[str, set[str]] = defaultdict(set)
     for item in room.last.demand.uncertainties:
         names[item.omission].add(item.name)
-    names[Omission.UNRENDERED].update(_iter_unrendered(whole.cluster))
+    names[Omission.UNRENDERED].update(iter_unrendered(whole.cluster))
+    if Basis.RECORDS in room.by_basis and (records := whole.cluster.snapshot.records):
+        names[Omission.UNRECORDED].update(records.namespaces or ())
     names[Omission.NODES].clear()  # A DaemonSet counts on each node that is counted.
     omissions: dict[str, list[str]] = {why: sorted(names[why]) for why in Omission if names[why]}
     return [NodeBalance(whole.cluster, profiles, room, omissions) for profiles in room.last.loads]
-
-
-def _iter_unrendered(cluster: Cluster) -> Iterator[str]:
-    """Yield the targets that did not render, and may have pods in a cluster."""
-    inventory = cluster.inventory
-    for target in inventory.targets:
-        is_broken = (target.name, target.route) in inventory.targets_with_invalid_documents
-        if is_broken or target.reason not in (None, GapCause.OTHER_REVISION):
-            # What has no environment is a part of each environment.
-            is_common = cluster.variant and not inventory.graph.variants.find(target.route)
-            if is_common or cluster.contains(target.route):
-                yield target.name

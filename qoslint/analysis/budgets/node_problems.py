@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 from operator import attrgetter
 
 from qoslint.analysis.budgets.amounts import format_total
-from qoslint.analysis.budgets.node_keys import NodeKey
+from qoslint.analysis.budgets.node_keys import SLOTS, NodeKey
 from qoslint.analysis.budgets.node_room import Blockage, Excess, compute_node_room
-from qoslint.analysis.budgets.node_shares import NodeShare
+from qoslint.analysis.budgets.node_shares import NodeShare, PlacedShare
 from qoslint.analysis.budgets.nodes import BlockedPods, NodeLoad, choose_scarcest_key
+from qoslint.analysis.budgets.recorded import attribute_to_records
 from qoslint.analysis.scheduling import find_largest_request
 from qoslint.cluster.admission.bound_volumes import list_binding_objects
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -32,8 +33,9 @@ from qoslint.core.results.findings import (
 from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import get_at_path
 from qoslint.core.text import format_count, join_truncated, join_with_or
+from qoslint.k8s.api.pod import MEMORY
 
-CANNOT = {Basis.PROOF: "cannot", Basis.MACHINE: "might not"}
+CANNOT = {Basis.PROOF: "cannot", Basis.MACHINE: "might not", Basis.RECORDS: "probably cannot"}
 DEPENDS_ON_MACHINE = "This depends on the machine."
 _MACHINE_HELP = "If you know the memory of your nodes, state it under `capacity`."
 _MAX_RELATED = 3
@@ -41,18 +43,32 @@ _MAX_RELATED = 3
 
 def iter_node_problems(whole: EvaluatedCluster) -> Iterator[Problem]:
     """Yield the problems of a cluster, each at a workload that is checked."""
-    room, cluster = compute_node_room(whole, Basis.MACHINE), whole.cluster
+    cluster, records = whole.cluster, whole.cluster.snapshot.records
+    can_warn = records and records.is_recent and any(node.has_maximum for node in cluster.nodes)
+    room = compute_node_room(whole, Basis.RECORDS if can_warn else Basis.MACHINE)
     checked = {item.workload.object for item in whole.workloads}
+
+    def add_basis(problem: Problem, basis: Basis, load: NodeLoad, key: NodeKey) -> Problem:
+        if basis is Basis.RECORDS:
+            assert records is not None
+            git = room.get_loads(Basis.MACHINE).find_load(load.profiles)
+            resource = MEMORY if key is SLOTS or key.kind.is_exclusive else key
+            return attribute_to_records(problem, git.demand, load.demand, resource, records)
+        return _attribute_to_machine(problem, load) if basis is Basis.MACHINE else problem
+
     for excess in room.excesses:
-        yield from _report_excess(excess, checked, cluster)
+        for problem in _report_excess(excess, checked, cluster):
+            yield add_basis(problem, *excess, _list_largest_users(excess.load)[0])
     stalled = (item for item in room.stalled_updates if item.blocked.share.object in checked)
     for items in group_by(stalled, attrgetter("load")).values():
         advice = _suggest_other_update([item.blocked for item in items])
         for item in items:
-            yield _report_stalled_update(item, advice, cluster)
+            problem = _report_stalled_update(item, advice, cluster)
+            yield add_basis(problem, item.basis, item.load, item.blocked.key)
     for item in room.capped_autoscalers:
         if item.blocked.share.object in checked:
-            yield _report_capped_autoscaler(item, cluster)
+            problem = _report_capped_autoscaler(item, cluster)
+            yield add_basis(problem, item.basis, item.load, item.blocked.key)
 
 
 def _report_excess(
@@ -61,11 +77,12 @@ def _report_excess(
     basis, load = excess
     key, users = _list_largest_users(load)
     # A DaemonSet has no number of pods to lower.
-    own = sorted((i for i in users if i.object in checked), key=attrgetter("is_daemon"))
+    own = [share for share in _select_defined(users) if share.object in checked]
+    own.sort(key=attrgetter("is_daemon"))
     if not own:
         return
     largest = own[0]
-    problem = BuiltinProblem(
+    yield BuiltinProblem(
         _locate_share(largest, key, cluster),
         f"The pods on {load.budget.label} {CANNOT[basis]} all run: {describe_excess(load)}.",
         _relate_profiles(load),
@@ -74,19 +91,15 @@ def _report_excess(
         contributors=_list_contributors([*users, *load.shares], cluster),
         full_nodes=FullNodes(load.profiles),
     )
-    yield _add_basis(problem, basis, load)
 
 
-def _add_basis(problem: BuiltinProblem, basis: Basis, load: NodeLoad) -> BuiltinProblem:
-    """Say what an unproved problem rests on."""
-    if basis is Basis.PROOF:
-        return problem
+def _attribute_to_machine(problem: Problem, load: NodeLoad) -> BuiltinProblem:
     is_mixed = any(pool.node.mixed for pool in load.pools.values())
     return replace(
-        problem,
+        BuiltinProblem.from_problem(problem),
         message=f"{problem.message} {DEPENDS_ON_MACHINE}",
         help=problem.help if is_mixed else f"{problem.help} {_MACHINE_HELP}",
-        basis=basis,
+        basis=Basis.MACHINE,
         explains_nothing=True,
     )
 
@@ -113,12 +126,17 @@ def suggest_room(load: NodeLoad, share: NodeShare, cluster: Cluster) -> str:
         if 0 < fitting < share.count:
             pods = f"{fitting} of the {share.count} pods of {share.label}"
             advice.insert(0, f"The nodes have room for at most {pods} beside the others.")
-    if cluster.variant is not None and len({user.object.target for user in users}) > 1:
+    targets = {user.object.target for user in _select_defined(users)}
+    if cluster.variant is not None and len(targets) > 1:
         advice.append("If the pods run in different clusters, list those under `clusters`.")
     return " ".join(advice)
 
 
-def _list_largest_users(load: NodeLoad) -> tuple[NodeKey, list[NodeShare]]:
+def _select_defined(shares: Iterable[PlacedShare]) -> list[NodeShare]:
+    return [share for share in shares if isinstance(share, NodeShare)]
+
+
+def _list_largest_users(load: NodeLoad) -> tuple[NodeKey, list[PlacedShare]]:
     """Return the key of the proof, and the shares that it counts, the largest first."""
     least = 1
     if load.shortfalls:
@@ -174,7 +192,7 @@ def _choose_owner(load: NodeLoad) -> str:
     return "its" if len(load.pools) == 1 else "their"
 
 
-def _suggest_less(key: NodeKey, users: Sequence[NodeShare]) -> str:
+def _suggest_less(key: NodeKey, users: Sequence[PlacedShare]) -> str:
     if not key.kind.is_request:
         pods = join_truncated([f"{share.count} for {share.label}" for share in users])
         return f"Reduce the number of pods: {pods}."
@@ -211,7 +229,7 @@ def _report_stalled_update(blockage: Blockage, advice: str, cluster: Cluster) ->
     share = blocked.share
     controller = share.evaluated.workload.controller
     surge = "its surge pod" if share.surge.pods == 1 else f"its {share.surge.pods} surge pods"
-    problem = BuiltinProblem(
+    return BuiltinProblem(
         _locate_field(controller, "strategy", "replicas"),
         f"{OBJECT} {CANNOT[basis]} be updated while the other pods run: "
         f"{_describe_lack(load, blocked.key)} for {surge}.",
@@ -223,7 +241,6 @@ def _report_stalled_update(blockage: Blockage, advice: str, cluster: Cluster) ->
         full_nodes=FullNodes(load.profiles, is_rollout=True),
         is_fixed_elsewhere=get_field(controller.data, "spec", "strategy") is None,
     )
-    return _add_basis(problem, basis, load)
 
 
 def _report_capped_autoscaler(blockage: Blockage, cluster: Cluster) -> Problem:
@@ -234,7 +251,7 @@ def _report_capped_autoscaler(blockage: Blockage, cluster: Cluster) -> Problem:
     is_checked = not obj.is_under(cluster.context_paths)
     label = f"{obj.kind} {cluster.qualified_name(obj)}"
     remedy = f"Lower the maximum replicas to {most} or less" if most else "Make room on the nodes"
-    problem = BuiltinProblem(
+    return Problem(
         obj.field_ref(scaler.max_path) if is_checked else _locate_field(share.object, "replicas"),
         f"{label} {CANNOT[basis]} scale {share.label} to {format_count(share.max_count, 'pod')}: "
         f"{_describe_lack(load, blocked.key)} for more than {most}.",
@@ -243,7 +260,6 @@ def _report_capped_autoscaler(blockage: Blockage, cluster: Cluster) -> Problem:
         help=f"{remedy}. {_suggest_more(load, blocked.key)}",
         contributors=_list_all_contributors(load, cluster),
     )
-    return _add_basis(problem, basis, load)
 
 
 def _describe_lack(load: NodeLoad, key: NodeKey) -> str:
@@ -288,10 +304,10 @@ def _list_all_contributors(load: NodeLoad, cluster: Cluster) -> tuple[ObjectId, 
     return _list_contributors(load.shares, cluster)
 
 
-def _list_contributors(shares: Sequence[NodeShare], cluster: Cluster) -> tuple[ObjectId, ...]:
+def _list_contributors(shares: Sequence[PlacedShare], cluster: Cluster) -> tuple[ObjectId, ...]:
     """Return the objects that state the size, the number and the nodes of some pods."""
     objects: list[KubeObject] = []
-    for share in shares:
+    for share in _select_defined(shares):
         objects += share.sources
         objects += list_binding_objects(share.evaluated.workload, cluster)
     return tuple(obj.id for obj in dict.fromkeys(objects))

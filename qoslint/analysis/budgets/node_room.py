@@ -4,6 +4,7 @@ Take two nodes of a preset whose allocatable memory is between 3.7Gi and 4Gi:
 
     5 x 2Gi    Basis.PROOF      10Gi is more than 8Gi
     4 x 2Gi    Basis.MACHINE    8Gi is more than 7.4Gi, but the largest machines hold it
+    3 x 2Gi    Basis.RECORDS    6Gi fits, but not beside another 2Gi that a snapshot records
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ from functools import cached_property
 from operator import attrgetter
 from typing import NamedTuple
 
+from qoslint.analysis.budgets.node_shares import count_node_total
 from qoslint.analysis.budgets.nodes import (
     BlockedPods,
     ClusterLoads,
@@ -64,7 +66,9 @@ class NodeRoom:
         for basis, loads in self.by_basis.items():
             full = frozenset[str]().union(*(item.load.profiles for item in found))
             for profiles, load in loads.excesses.items():
-                if full.isdisjoint(profiles):
+                # A pool that can grow is normally almost full.
+                may_grow = basis is Basis.RECORDS and not load.has_maximum
+                if full.isdisjoint(profiles) and not may_grow:
                     found.append(Excess(basis, load))
         return found
 
@@ -97,8 +101,16 @@ def compute_node_room(whole: EvaluatedCluster, last: Basis) -> NodeRoom:
     if last is Basis.PROOF:
         return NodeRoom({last: compute_node_loads(whole)})
     room = compute_node_room(whole, Basis(last - 1))
-    loads = _assume_smallest_machines(room.last)
+    if last is Basis.MACHINE:
+        loads = _assume_smallest_machines(room.last)
+    else:
+        loads = _add_records(room.last, whole)
     return room if loads is None else NodeRoom({**room.by_basis, last: loads})
+
+
+def _add_records(loads: ClusterLoads, whole: EvaluatedCluster) -> ClusterLoads | None:
+    total = count_node_total(whole) if loads.loads else None
+    return None if total is None else build_cluster_loads(loads.pools, total, loads.loads)
 
 
 def _assume_smallest_machines(loads: ClusterLoads) -> ClusterLoads | None:

@@ -23,6 +23,7 @@ from qoslint.analysis.budgets.pods import (
     name_workload,
 )
 from qoslint.analysis.budgets.reach import has_known_namespace
+from qoslint.analysis.budgets.recorded import RecordedShare, RecordedUsers, add_recorded_pods
 from qoslint.analysis.budgets.tolerations import iter_possible_tolerations
 from qoslint.analysis.scheduling import find_unschedulable
 from qoslint.analysis.smallest_pods import shrink_cluster
@@ -33,6 +34,7 @@ from qoslint.cluster.admission.lifecycle import has_finishing_pods
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.manifests.images import is_pause_image
 from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.records import RecordedWorkload
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.nodes.placement import DAEMON_SET, explain_node_mismatch, is_match_assumed
 from qoslint.core.grouping import group_by
@@ -71,6 +73,7 @@ class NodeShare(PodShare):
         return self.evaluated.effective.pod
 
 
+PlacedShare: TypeAlias = NodeShare | RecordedShare
 _Found: TypeAlias = dict[EvaluatedWorkload, NodeShare | Omission | None]
 """The result of `PodUsers.find_share` for each workload."""
 
@@ -138,6 +141,24 @@ def count_node_demand(whole: EvaluatedCluster) -> Demand:
     undeployed = [item for item, share in found.items() if share is Omission.UNDEPLOYED]
     left_out = count_pod_demand(users._replace(workloads=undeployed), keys, evaluated)
     return Demand(demand.shares, demand.uncertainties | left_out.uncertainties)
+
+
+def count_node_total(whole: EvaluatedCluster) -> Demand | None:
+    """Return the demand with what the snapshot records, if it has pods on the declared nodes."""
+    cluster, records = whole.cluster, whole.cluster.snapshot.records
+    names = {node.name for node in cluster.nodes}
+    if records is None or all(names.isdisjoint(item.pools) for item in records.workloads):
+        return None
+
+    def measure(record: RecordedWorkload) -> ResourceList | None:
+        return _measure_requests(record.pod, cluster.features) if record.pools else None
+
+    def is_free(item: EvaluatedWorkload) -> bool:
+        return not _is_deployed(item.workload.object, cluster)
+
+    workloads = include_context(whole).workloads
+    users = RecordedUsers(records.workloads, workloads, measure, is_free, has_namespaces=True)
+    return add_recorded_pods(count_node_demand(whole), users, cluster)
 
 
 def _measure_requests(pod: Pod, features: Features) -> ResourceList:

@@ -27,7 +27,13 @@ from typing import NamedTuple, cast
 
 from qoslint.analysis.budgets.loads import Budget, Demand, Load, Share
 from qoslint.analysis.budgets.node_keys import COMMON_RESOURCES, SLOTS, NodeKey, to_node_key
-from qoslint.analysis.budgets.node_shares import ONE, NodeShare, count_node_demand, find_obstacle
+from qoslint.analysis.budgets.node_shares import (
+    ONE,
+    NodeShare,
+    PlacedShare,
+    count_node_demand,
+    find_obstacle,
+)
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.nodes.profile import NodeProfile
@@ -90,7 +96,7 @@ class Slots(NamedTuple):
     key: NodeKey = SLOTS
     size: int = 0
     """The pods are those that request at least this much of `key`, or else those of `share`."""
-    share: NodeShare | None = None
+    share: PlacedShare | None = None
 
     @property
     def spare(self) -> int:
@@ -113,7 +119,7 @@ class NodeLoad(Load):
     """Some pools, and the pods that need them. A DaemonSet counts once for each of its nodes."""
 
     pools: Mapping[str, Pool]
-    shares: Sequence[NodeShare]
+    shares: Sequence[PlacedShare]
     _slots: dict[str, Mapping[int, Slots]] = field(default_factory=dict, init=False)
 
     @cached_property
@@ -165,7 +171,7 @@ class NodeLoad(Load):
 
     def with_demand(self, demand: Demand) -> NodeLoad:
         """Return the load of those shares of another demand that need the same pools."""
-        return build_node_load(self.pools.values(), cast("Sequence[NodeShare]", demand.shares))
+        return build_node_load(self.pools.values(), cast("Sequence[PlacedShare]", demand.shares))
 
     @cached_property
     def missing_slots(self) -> Slots | None:
@@ -190,7 +196,7 @@ class NodeLoad(Load):
 
     def find_stalled_updates(self) -> Iterator[BlockedPods]:
         """Yield the workloads whose surge pods have no room. An autoscaler may change the surge."""
-        surging = (i for i in self._replicas if i.count and i.surge.pods and not i.scalers)
+        surging = (i for i in self._defined if i.count and i.surge.pods and not i.scalers)
         for share, load in self._pair_with_staying_pods(surging):
             keys = (key for key in share.usage if to_node_key(key).spans_revisions)
             if (blocked := load.count_spare_pods(share, keys)).spare < share.surge.pods:
@@ -198,7 +204,7 @@ class NodeLoad(Load):
 
     def find_capped_autoscalers(self) -> Iterator[BlockedPods]:
         """Yield the workloads that cannot reach the maximum of their only autoscaler."""
-        scaled = (i for i in self._replicas if len(i.scalers) == 1 and i.max_count > i.count)
+        scaled = (i for i in self._defined if len(i.scalers) == 1 and i.max_count > i.count)
         for share, load in self._pair_with_staying_pods(scaled):
             blocked = load.count_spare_pods(share, share.usage)
             if share.count + blocked.spare < share.max_count:
@@ -214,8 +220,13 @@ class NodeLoad(Load):
             yield from ((share, load) for share in peers)
 
     @cached_property
-    def _replicas(self) -> Sequence[NodeShare]:
+    def _replicas(self) -> Sequence[PlacedShare]:
         return [share for share in self.shares if not share.is_daemon]
+
+    @cached_property
+    def _defined(self) -> Sequence[NodeShare]:
+        """The replicas that have a manifest, which says how they are updated and scaled."""
+        return [share for share in self._replicas if isinstance(share, NodeShare)]
 
     @cached_property
     def _daemon_usage(self) -> Mapping[str, Counter[str]]:
@@ -242,7 +253,7 @@ class NodeLoad(Load):
         if key in self._slots:
             return self._slots[key]
         counts = Counter[int]()
-        for share in cast("Sequence[NodeShare]", self.demand.list_users(key)):
+        for share in cast("Sequence[PlacedShare]", self.demand.list_users(key)):
             if not share.is_daemon and (size := share.compute_usage(key, 1)):
                 counts[size] += share.count
         by_size: dict[int, Slots] = {}
@@ -258,7 +269,7 @@ class NodeLoad(Load):
         self._slots[key] = by_size
         return by_size
 
-    def _count_own_slots(self, share: NodeShare, keys: Iterable[str]) -> Slots:
+    def _count_own_slots(self, share: PlacedShare, keys: Iterable[str]) -> Slots:
         """Count the slots for one workload alone. Each profile may lack another resource first."""
         sizes = {key: share.compute_usage(key, 1) for key in keys}
         slots = 0
@@ -269,7 +280,7 @@ class NodeLoad(Load):
         return Slots(share.count, slots, share=share)
 
 
-def build_node_load(pools: Iterable[Pool], shares: Iterable[NodeShare]) -> NodeLoad:
+def build_node_load(pools: Iterable[Pool], shares: Iterable[PlacedShare]) -> NodeLoad:
     """Return the load of those shares that need some pools."""
     by_name = {pool.node.name: pool for pool in pools}
     names, members = frozenset(by_name), []
@@ -296,7 +307,7 @@ def _may_preempt(pod: Pod, other: Pod) -> bool:
     return can_preempt(pod, other)
 
 
-def _is_confined(share: NodeShare, sets: Iterable[frozenset[str]]) -> bool:
+def _is_confined(share: PlacedShare, sets: Iterable[frozenset[str]]) -> bool:
     return not share.is_daemon and any(share.profiles <= profiles for profiles in sets)
 
 
@@ -317,9 +328,9 @@ class ClusterLoads:
         return build_node_load(chain(*(part.pools.values() for part in parts)), self.shares)
 
     @property
-    def shares(self) -> Sequence[NodeShare]:
+    def shares(self) -> Sequence[PlacedShare]:
         """The shares of `demand`."""
-        return cast("Sequence[NodeShare]", self.demand.shares)
+        return cast("Sequence[PlacedShare]", self.demand.shares)
 
     @property
     def pools(self) -> Mapping[str, Pool]:
@@ -372,13 +383,15 @@ def compute_node_loads(whole: EvaluatedCluster) -> ClusterLoads:
     return build_cluster_loads(pools, count_node_demand(whole))
 
 
-def build_cluster_loads(pools: Mapping[str, Pool], demand: Demand) -> ClusterLoads:
-    """Return the loads of a demand on some pools, by the name of their profile."""
-    shares = cast("Sequence[NodeShare]", demand.shares)
+def build_cluster_loads(
+    pools: Mapping[str, Pool], demand: Demand, further_sets: Iterable[frozenset[str]] = ()
+) -> ClusterLoads:
+    """Return the loads of a demand on the sets of pools that its pods use, and on further ones."""
+    shares = cast("Sequence[PlacedShare]", demand.shares)
     daemons = [share for share in shares if share.is_daemon]
     by_set = group_by((i for i in shares if not i.is_daemon), attrgetter("profiles"))
     fixed = {name for name, pool in pools.items() if pool.node.has_maximum}
-    sets = {frozenset([name]) for name in pools}
+    sets = {frozenset([name]) for name in pools}.union(further_sets)
     for names in (set(pools), fixed):
         eligible = [profiles for profiles in by_set if profiles <= names]
         sets.update(eligible, _unite_overlapping(eligible))

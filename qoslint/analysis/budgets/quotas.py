@@ -10,7 +10,7 @@ No key of a quota counts two kinds of object, so a quota is one budget for each 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache, cached_property, partial
 from operator import attrgetter
 from typing import TYPE_CHECKING
@@ -24,6 +24,7 @@ from qoslint.analysis.budgets.pods import (
     is_counted_job,
 )
 from qoslint.analysis.budgets.reach import QuotaReach, has_known_namespace, is_in_namespace_of
+from qoslint.analysis.budgets.recorded import RecordedUsers, add_recorded_objects, add_recorded_pods
 from qoslint.analysis.smallest_pods import shrink_cluster
 from qoslint.cluster.admission.cluster_evaluation import (
     EvaluatedCluster,
@@ -34,6 +35,7 @@ from qoslint.cluster.admission.definitions import filter_uniquely_defined
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.cluster.admission.pod_counts import count_cluster_pods
 from qoslint.cluster.manifests.objects import KubeObject
+from qoslint.cluster.manifests.records import RecordedWorkload
 from qoslint.core.grouping import group_by
 from qoslint.k8s.admission.object_counts import POD_KIND, GroupKind, find_counted_kind
 from qoslint.k8s.admission.resource_quotas import (
@@ -43,7 +45,7 @@ from qoslint.k8s.admission.resource_quotas import (
 )
 from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.k8s.api.pod import ResourceList
-from qoslint.k8s.api.qos import QOSClass
+from qoslint.k8s.api.qos import QOSClass, compute_pod_qos
 
 if TYPE_CHECKING:
     from qoslint.analysis.budgets.claims import NamespaceClaims
@@ -59,6 +61,16 @@ class QuotaLoad(Load):
 
     object: KubeObject
     kind: GroupKind
+    count_total: Callable[[], Demand | None] = lambda: None
+    """The demand with what a snapshot records, if it has records for these keys."""
+    has_records: bool = False
+    """Whether `demand` is that total."""
+
+    @cached_property
+    def total(self) -> QuotaLoad | None:
+        """The load of that demand."""
+        demand = self.count_total()
+        return None if demand is None else replace(self, demand=demand, has_records=True)
 
     @property
     def sources(self) -> tuple[KubeObject, ...]:
@@ -106,7 +118,8 @@ def iter_quota_loads(evaluated: EvaluatedCluster, names: Iterable[str]) -> Itera
                 if kind is not None:
                     limits = ResourceList((key, quota.hard[key]) for key in keys)
                     demand = counter.count(obj, quota, kind, frozenset(keys))
-                    yield QuotaLoad(Budget(label, limits), demand, obj, kind)
+                    count_total = partial(counter.count_total, obj, quota, kind, demand)
+                    yield QuotaLoad(Budget(label, limits), demand, obj, kind, count_total)
 
 
 class _ClusterUsers:
@@ -127,6 +140,11 @@ class _ClusterUsers:
         """The class of each admitted pod, without what an operator may add to it."""
         return {item: pod.qos for item, pod in self.evaluated.index_evaluations().items()}
 
+    @cached_property
+    def records(self) -> Mapping[str, Sequence[RecordedWorkload]]:
+        records = self.evaluated.cluster.snapshot.records
+        return group_by(records.workloads if records else (), attrgetter("key.namespace"))
+
     def _group_objects(self, kind: GroupKind) -> Mapping[str, Sequence[KubeObject]]:
         cluster = self.evaluated.cluster
         return group_by(cluster.list_present(kind), cluster.resolve_namespace)
@@ -139,6 +157,7 @@ class _NamespaceCounter:
         self._name, self._users, self._cluster = name, users, users.evaluated.cluster
         self._workloads = users.workloads.get(name, [])
         self._demands: dict[Hashable, Demand] = {}
+        self._totals: dict[Demand, Demand] = {}
         self._get_objects = cache(self._index_objects)
 
     def count(
@@ -161,6 +180,46 @@ class _NamespaceCounter:
         if identity not in self._demands:
             self._demands[identity] = count()
         return self._demands[identity]
+
+    def count_total(
+        self, obj: KubeObject, quota: ResourceQuota, kind: GroupKind, demand: Demand
+    ) -> Demand | None:
+        records = self._cluster.snapshot.records
+        if records is None or not has_known_namespace(obj, self._cluster):
+            return None
+        if kind == POD_KIND:
+            if not records.has_pods_of(self._name):
+                return None
+            if demand not in self._totals:
+                self._totals[demand] = self._add_recorded_pods(obj, quota, demand)
+            return self._totals[demand]
+        recorded = records.used.get((self._name, obj.name), ResourceList())
+        used = ResourceList(item for item in recorded.items() if find_counted_kind(item[0]) == kind)
+        if not used:
+            return None
+        base = self._base_demands.get((obj.name, kind), demand)
+        return add_recorded_objects(demand, base, used, records)
+
+    def _add_recorded_pods(self, obj: KubeObject, quota: ResourceQuota, demand: Demand) -> Demand:
+        features = self._cluster.features
+
+        def measure(record: RecordedWorkload) -> ResourceList | None:
+            if quota_matches_pod(quota, record.pod, compute_pod_qos(record.pod, features)):
+                return compute_quota_usage(record.pod, features)
+            return None
+
+        def is_free(item: EvaluatedWorkload) -> bool:
+            return _find_share(obj, quota, self._users, item) is None
+
+        records = self._users.records.get(self._name, ())
+        users = RecordedUsers(records, self._workloads, measure, is_free)
+        return add_recorded_pods(demand, users, self._cluster)
+
+    @cached_property
+    def _base_demands(self) -> Mapping[tuple[str, GroupKind], Demand]:
+        base = self._users.evaluated.base
+        loads = iter_quota_loads(base, [self._name]) if base else ()
+        return {(load.object.name, load.kind): load.demand for load in loads}
 
     def _count_pods(self, obj: KubeObject, quota: ResourceQuota, keys: Collection[str]) -> Demand:
         find_share = partial(_find_share, obj, quota, self._users)

@@ -5,6 +5,7 @@ All amounts are in billionths of their unit.
 
 from __future__ import annotations
 
+import datetime
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Hashable, Iterator, Mapping, Sequence
@@ -17,6 +18,7 @@ from typing import NamedTuple, Self
 
 from qoslint.analysis.budgets.amounts import format_limit, format_total
 from qoslint.analysis.budgets.loads import Demand, Load, Need, Share
+from qoslint.analysis.budgets.recorded import measure_recorded
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.results.findings import Basis
 from qoslint.k8s.api.quantity import Quantity
@@ -31,6 +33,14 @@ class KeyBalance(NamedTuple):
     """None if the usage is unknown."""
     is_computed: bool = False
     """Whether the limit is a total, such as that of nodes, which nobody wrote in some unit."""
+    recorded: int | None = None
+    """What a snapshot adds to the need, if it has records for this key."""
+
+    def with_total(self, git: Demand, total: Demand) -> KeyBalance:
+        """Return the balance with what a `total` adds to Git's demand."""
+        # The total already has the pods that the autoscalers had added.
+        need = git.get_need(self.key)._replace(autoscalers=total.get_need(self.key).autoscalers)
+        return self._replace(need=need, recorded=measure_recorded(git, total, self.key))
 
     @property
     def limit_text(self) -> str:
@@ -45,21 +55,26 @@ class KeyBalance(NamedTuple):
         return self.need.minimum if self.need else 0
 
     @property
+    def total(self) -> int:
+        """The need, with what a snapshot adds."""
+        return self.needed + (self.recorded or 0)
+
+    @property
     def left(self) -> int:
         """The most that is left. It is negative if the limit is exceeded."""
-        return self.limit.nanos - self.needed
+        return self.limit.nanos - self.total
 
     @property
     def is_exceeded(self) -> bool:
-        """Whether the need is above the limit."""
+        """Whether the total is above the limit."""
         return self.left < 0
 
     @property
     def fullness(self) -> Fraction | float:
-        """The need as a part of the limit. A limit of 0 that nothing uses lacks no room."""
+        """The total as a part of the limit. A limit of 0 that nothing uses lacks no room."""
         if self.limit.nanos:
-            return Fraction(self.needed, self.limit.nanos)
-        return math.inf if self.needed else 0
+            return Fraction(self.total, self.limit.nanos)
+        return math.inf if self.total else 0
 
 
 class Activity(Enum):
@@ -129,6 +144,13 @@ class Balance(ABC):
     def assemble_from(self, others: Sequence[Self]) -> Self | None:
         """Return it at a revision that does not list it, if the `others` there are its parts."""
         return None
+
+    @property
+    def recorded_on(self) -> datetime.date | None:
+        """The date of the snapshot, if any key has its records."""
+        records = self.cluster.snapshot.records
+        has_records = any(item.recorded is not None for item in self.keys.values())
+        return records.date if records and has_records else None
 
     @cached_property
     def known_keys(self) -> Sequence[KeyBalance]:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 
@@ -16,13 +17,18 @@ from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
 from qoslint.config.lookup import find_project
 from qoslint.config.overrides import configure
-from qoslint.config.records import is_record
-from qoslint.config.snapshot import Snapshot, build_default_name, read_snapshot
-from qoslint.core.errors import ConfigError, UsageError
+from qoslint.config.paths import format_relative_path
+from qoslint.config.records import WORKLOAD_KIND, is_record
+from qoslint.config.snapshot import Snapshot, build_default_name, parse_snapshot, read_snapshot
+from qoslint.core.errors import ConfigError, QoslintError, UsageError
 from qoslint.core.schema import Json
 from qoslint.core.text import format_count, join_with_and
 from qoslint.gitops.destinations import clean_cluster_name
 from qoslint.project.plugin_loader import load_plugins
+
+if TYPE_CHECKING:
+    from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
+    from qoslint.usage.snapshot.records import GitWorkload
 
 _EVERYDAY_OPTIONS = {
     "--prometheus": "Read the history of usage from Prometheus.",
@@ -136,7 +142,9 @@ def command(
         collected = collect_snapshot(
             kubectl, prometheus, window, namespaces, previous, cluster or recorded
         )
-    text = format_snapshot(collected.data)
+    git = _load_git_workloads(format_snapshot(collected.data), default if output == "-" else output)
+    data = collected.add_workloads(git)
+    text = format_snapshot(data)
     if output != "-":
         _hide_from_deployers(Path(output), text)
     write_output(text, output)
@@ -145,11 +153,29 @@ def command(
     if cluster and not (kube_context or kubeconfig or previous):
         print_stderr(f"qoslint: Assuming the current context is {cluster}; see --kube-context.")
     if output != "-":
-        print_stderr(f"Wrote {output}: {_describe_contents(collected.data)}.")
+        print_stderr(f"Wrote {output}: {_describe_contents(data)}.")
         if previous is None:
             option = "" if output == default else f" --snapshot {output}"
             print_stderr(f"Next: qoslint check{option}")
     return 0
+
+
+def _load_git_workloads(text: str, output: str) -> Mapping[EvaluatedWorkload, GitWorkload]:
+    """Load the project as the other commands will with the new snapshot, but fetch nothing."""
+    from qoslint.project.snapshot_sources import load_git_workloads
+
+    project = find_project([])
+    if project.directory is None:
+        return {}
+    name = format_relative_path(output, project.root)
+    try:
+        with show_progress():
+            snapshot = parse_snapshot(text, name)
+            config = configure(project, load_plugins(), {}, project.root, snapshot=snapshot)
+            return load_git_workloads(config, name)
+    except QoslintError as error:
+        print_stderr(f"qoslint: The pods were not matched to the workloads in Git: {error}")
+        return {}
 
 
 def _hide_from_deployers(file: Path, text: str) -> None:
@@ -197,6 +223,7 @@ def _describe_contents(data: Json) -> str:
     entries = data["usage"].values()
     counts = {
         "object": sum(not is_record(item) for item in data["objects"]),
+        "workload": sum(item["kind"] == WORKLOAD_KIND for item in data["objects"]),
         "node pool": len(data["nodes"]),
         "measured container": sum("memory" in entry for entry in entries),
         "OOM kill": sum(entry.get("oomKills", 0) for entry in entries),

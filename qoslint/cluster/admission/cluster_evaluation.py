@@ -35,6 +35,8 @@ class EvaluatedCluster:
     """Each pod evaluation with the workloads that share it. Omits rejected and unknown pods."""
     whole: EvaluatedCluster | None = None
     """The cluster with all its workloads, if this one has only the selected ones."""
+    base: EvaluatedCluster | None = None
+    """At the head of a comparison, the cluster of the same name at the base."""
 
     @property
     def modeled_workloads(self) -> tuple[EvaluatedWorkload, ...]:

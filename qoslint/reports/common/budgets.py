@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from qoslint.analysis.budgets.amounts import format_exact
 from qoslint.analysis.budgets.claims import ClaimOmission
-from qoslint.analysis.budgets.loads import Omission, Share
-from qoslint.analysis.budgets.room import KeyBalance
+from qoslint.analysis.budgets.loads import Omission, Origin, Share
+from qoslint.analysis.budgets.room import Balance, KeyBalance
 from qoslint.core.results.findings import Basis
 from qoslint.k8s.admission.object_counts import POD_KIND, find_counted_kind
 from qoslint.k8s.admission.volume_claims import CLAIM_KIND
-from qoslint.reports.common.documents import BudgetKeyJson, BudgetUserJson
+from qoslint.reports.common.documents import BudgetKeyJson, BudgetUserJson, RecordsJson
 
 OMISSION_LABELS: dict[str, str] = {
     Omission.REJECTED: "pods that the API server rejects",
@@ -27,11 +27,13 @@ OMISSION_LABELS: dict[str, str] = {
     Omission.UNDEPLOYED: "samples, and workloads that Argo CD or Flux does not deploy",
     Omission.REPEATED: "workloads without a namespace that may be copies of their namesakes",
     Omission.ELSEWHERE: "pods that can also use other nodes",
+    Omission.UNRECORDED: "what else runs outside the recorded namespaces",
     ClaimOmission.REJECTED_SIZE: "claim sizes that the API server rejects",
 }
 NO_ROOM = {
     Basis.PROOF: "No room is left for",
     Basis.MACHINE: "Depending on the machine, no room is left for",
+    Basis.RECORDS: "Probably no room is left for",
 }
 UNKNOWN_CLASS = "Counted for every key except those of a storage class, since the class is unknown"
 CREATED_OBJECTS = "Objects that controllers create are not counted."
@@ -51,10 +53,28 @@ def serialize_key(balance: KeyBalance) -> BudgetKeyJson:
     figures: BudgetKeyJson = {"key": key, "hard": hard}
     if need := balance.need:
         figures["needed"] = format_exact(need.minimum, key)
+        if balance.recorded is not None:
+            figures["recorded"] = format_exact(balance.recorded, key)
         figures["left"] = format_exact(balance.left, key)
         figures["rollout"] = format_exact(need.rollout, key)
         figures["autoscalers"] = format_exact(need.autoscalers, key)
     return figures
+
+
+def describe_records(balance: Balance) -> Iterator[str]:
+    """Yield what the column RECORDED means, if a budget has it."""
+    if date := balance.recorded_on:
+        yield (
+            f"RECORDED is what else the cluster had on {date}, including the pods of sources "
+            "that did not render. It never fails a change."
+        )
+
+
+def serialize_records(balance: Balance, users: Iterable[Share]) -> RecordsJson:
+    """Return the date of the snapshot, and those of the total's `users` that it sizes."""
+    recorded = (share for share in users if share.origin in (Origin.SNAPSHOT, Origin.BOTH))
+    workloads = [serialize_user(share, balance.keys) for share in recorded]
+    return {"date": str(balance.recorded_on), "workloads": workloads}
 
 
 def serialize_user(share: Share, keys: Iterable[str]) -> BudgetUserJson:

@@ -78,8 +78,10 @@ class BudgetKeyJson(TypedDict):
     """The limit. For nodes, it is the sum of their allocatable amounts."""
     needed: NotRequired[str]
     """The minimum for all replicas, claims or objects."""
+    recorded: NotRequired[str]
+    """What a snapshot adds to `needed`, if it has records for this key. It is not a minimum."""
     left: NotRequired[str]
-    """Negative if the limit is exceeded."""
+    """The limit minus `needed` and `recorded`. Negative if the limit is exceeded."""
     rollout: NotRequired[str]
     """What the largest rollout needs in addition."""
     autoscalers: NotRequired[str]
@@ -97,6 +99,13 @@ class BudgetUserJson(TypedDict):
     """The usage of `count` pods or claims, by key."""
     noRoomIn: NotRequired[str]
     """For an entry of `jobs` that does not fit beside the replicas, a key that lacks the room."""
+
+
+class RecordsJson(TypedDict):
+    """The part of a budget's users whose figures come from a snapshot."""
+
+    date: str
+    workloads: list[BudgetUserJson]
 
 
 class QuotaShareJson(TypedDict):

@@ -18,8 +18,8 @@ LEGEND = (
 
 
 def describe_need(balance: KeyBalance) -> str:
-    """Return the need and the limit, such as `5Gi of 8Gi`."""
-    needed = format_total(balance.needed, balance.key) if balance.need else "an unknown part"
+    """Return the total and the limit, such as `5Gi of 8Gi`."""
+    needed = format_total(balance.total, balance.key) if balance.need else "an unknown part"
     return f"{needed} of {balance.limit_text}"
 
 
@@ -28,6 +28,8 @@ def describe_room(balance: KeyBalance) -> str:
     if not balance.left:
         return "nothing left"
     amount = format_total(abs(balance.left), balance.key)
+    if balance.recorded is not None:
+        return f"about {amount} {'over' if balance.is_exceeded else 'left'}"
     return f"{amount} over" if balance.is_exceeded else f"at most {amount} left"
 
 
@@ -48,6 +50,8 @@ def describe_change(old: KeyBalance | None, new: KeyBalance | None) -> str:
     if not new.need:
         return text
     text += f", {describe_room(new)}"
+    if new.recorded:
+        text += f"; Git needs {format_total(new.needed, new.key)}"
     before, after = old.need.autoscalers if old and old.need else 0, new.need.autoscalers
     if old and before != after:
         growth = f"{format_total(before, new.key)} → {format_total(after, new.key)}"
@@ -58,13 +62,22 @@ def describe_change(old: KeyBalance | None, new: KeyBalance | None) -> str:
 def format_figures(balance: KeyBalance) -> Iterator[Cell]:
     """Yield the cells under `FIGURE_HEADERS`, for a key whose usage is known."""
     key, limit = balance.key, balance.limit
-    percentage = f" ({100 * balance.needed // limit.nanos}%)" if limit.nanos else ""
-    yield f"{format_total(balance.needed, key)}{percentage}"
+    percentage = f" ({100 * balance.total // limit.nanos}%)" if limit.nanos else ""
+    yield f"{format_total(balance.total, key)}{percentage}"
     yield balance.limit_text
     if balance.is_exceeded:
-        yield styled(describe_room(balance), "error")
+        is_estimate = balance.needed <= limit.nanos
+        yield styled(
+            f"{format_total(-balance.left, key)} over", "warning" if is_estimate else "error"
+        )
     else:
         yield format_total(balance.left, key)
+
+
+def format_parts(balance: KeyBalance) -> tuple[str, str]:
+    """Return the two parts of the total: what Git needs, and what a snapshot adds."""
+    recorded = "-" if balance.recorded is None else format_total(balance.recorded, balance.key)
+    return format_total(balance.needed, balance.key), recorded
 
 
 def format_extras(balance: KeyBalance) -> Iterator[Cell]:

@@ -9,6 +9,7 @@ from qoslint.analysis.budgets.node_shares import Obstacle, find_obstacle
 from qoslint.analysis.budgets.nodes import NodeLoad
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.wording import format_resource_name
+from qoslint.core.results.findings import Basis
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.pod import CPU, MEMORY
 
@@ -30,7 +31,7 @@ def summarize_room(clusters: Iterable[EvaluatedCluster]) -> dict[tuple[str, str]
             bounded = (node for node in evaluated.cluster.nodes if node.bound)
             lines.update({(name, node.name): _NOT_ADDED_UP for node in bounded})
         # Of the sets that have a profile, the fullest comes last, and so counts.
-        for balance in sorted(list_node_balances(evaluated), key=_measure_use):
+        for balance in sorted(list_node_balances(evaluated, Basis.MACHINE), key=_measure_use):
             if any(share.count and not share.is_daemon for share in balance.load.shares):
                 text = _describe_requests(balance)
                 lines.update({(name, profile): text for profile in balance.load.profiles})

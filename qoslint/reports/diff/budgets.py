@@ -86,12 +86,15 @@ def _describe_budget(change: BudgetChange) -> Iterator[str]:
                 yield f"{UNKNOWN_CLASS}: {listed}"
             else:
                 yield f"Not counted: {OMISSION_LABELS[reason]}: {listed}"
-    if select_object_keys(item.key for item in change.keys if item.after and item.after.need):
+    known = [item.after for item in change.keys if item.after and item.after.need]
+    if select_object_keys(item.key for item in known if item.recorded is None):
         yield CREATED_OBJECTS
     if change.frees_claims:
         yield _KEPT_CLAIMS
     for item in change.keys:
         yield f"{item.key}: {describe_change(item.before, item.after)}"
+    if change.after and any(item.recorded is not None for item in known):
+        yield f"The totals include what else the cluster had on {change.after.recorded_on}"
     if isinstance(change.after, NodeBalance) and (excess := change.after.excess):
         looks_like_room = not any(item.is_exceeded for item in change.keys)
         if looks_like_room or excess.basis is Basis.MACHINE:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from operator import attrgetter
-from typing import Literal, NamedTuple, TypedDict
+from typing import Literal, NamedTuple, NotRequired, TypedDict
 
 from qoslint.analysis.budgets.amounts import format_exact, format_total
 from qoslint.analysis.budgets.node_balances import (
@@ -23,12 +23,13 @@ from qoslint.core.results.findings import Basis, FieldRef, Location
 from qoslint.core.text import format_count
 from qoslint.k8s.api.pod import MEMORY
 from qoslint.k8s.kubelet.allocatable import PODS
-from qoslint.reports.common.budgets import serialize_key, serialize_user
+from qoslint.reports.common.budgets import serialize_key, serialize_records, serialize_user
 from qoslint.reports.common.documents import (
     BudgetKeyJson,
     BudgetUserJson,
     LocationJson,
     OmissionsJson,
+    RecordsJson,
     serialize_location,
 )
 from qoslint.reports.common.needs import describe_need
@@ -92,6 +93,7 @@ class NodeSetJson(TypedDict):
     memoryLimits: MemoryLimitsJson
     oneNodeLost: NodeLossJson
     workloads: list[BudgetUserJson]
+    snapshot: NotRequired[RecordsJson]
 
 
 class SkippedProfilesJson(TypedDict):
@@ -181,7 +183,7 @@ def _serialize_set(balance: NodeBalance, at: LocationJson) -> NodeSetJson:
         shortage = describe_excess(excess.load)
     elif excess:
         possible_shortage = describe_excess(excess.load)
-    return {
+    serialized: NodeSetJson = {
         "profiles": list(load.pools),
         "cluster": balance.cluster.name,
         "standalone": balance.cluster.variant is not None,
@@ -206,6 +208,9 @@ def _serialize_set(balance: NodeBalance, at: LocationJson) -> NodeSetJson:
         },
         "workloads": [serialize_user(share, balance.keys) for share in load.shares],
     }
+    if balance.has_records:
+        serialized["snapshot"] = serialize_records(balance, balance.total.shares)
+    return serialized
 
 
 def _serialize_skipped(skipped: Sequence[SkippedProfiles]) -> Iterator[SkippedProfilesJson]:
@@ -248,7 +253,7 @@ def describe_node_loss(balance: NodeBalance) -> str:
     figures = f"{describe_need(fullest)} {unit}"
     excess = balance.excess_after_node_loss
     if excess is None:
-        return f"no shortage found: at least {figures}."
+        return f"no shortage found: {'about' if balance.has_records else 'at least'} {figures}."
     if fullest.is_exceeded:
         return f"the pods {CANNOT[excess.basis]} all run: {figures}."
     return f"the pods {describe_shortage(excess, 'the other')}."

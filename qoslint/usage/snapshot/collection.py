@@ -5,11 +5,13 @@ from __future__ import annotations
 import datetime
 import hashlib
 import re
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
+from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.manifests.autoscalers import VPA_GROUP, VPA_KIND, parse_metrics
+from qoslint.cluster.manifests.records import Scaled
 from qoslint.config.amounts import parse_amount
 from qoslint.config.snapshot import Snapshot, describe_incomplete
 from qoslint.core.errors import SnapshotError, UsageError
@@ -18,12 +20,13 @@ from qoslint.core.measurements import UsageResource
 from qoslint.core.progress import stage
 from qoslint.core.schema import Json
 from qoslint.core.text import format_count, join_truncated
-from qoslint.k8s.api.features import KubernetesVersion
+from qoslint.k8s.api.features import KubernetesVersion, resolve_features
 from qoslint.source.edit.annotated_yaml import format_flow_value
 from qoslint.usage.snapshot.kubectl import UNREADABLE, Kubectl, RequestError
 from qoslint.usage.snapshot.objects import build_pools, record_mixed_pool, reduce_object
 from qoslint.usage.snapshot.prometheus import Prometheus
 from qoslint.usage.snapshot.queries import read_kills, read_usages, require_own_cluster
+from qoslint.usage.snapshot.records import GitWorkload, LiveWorkloads, record_quota_use
 from qoslint.usage.snapshot.usage import ContainerUsage, UsageEntries, WorkloadUsage
 
 _HEADER = "# Written by `qoslint snapshot`. Run it again instead of editing this file."
@@ -96,6 +99,17 @@ class CollectedSnapshot:
 
     data: dict[str, Json]
     notes: tuple[str, ...]
+    workloads: LiveWorkloads
+
+    def add_workloads(self, git: Mapping[EvaluatedWorkload, GitWorkload]) -> dict[str, Json]:
+        """Return the data with the records of the pods, given the workloads that Git has."""
+        data = self.data
+        autoscaled = {Scaled.COUNT: data["autoscalers"], Scaled.SIZE: data["verticalAutoscalers"]}
+        namespaces = data["incomplete"].get("pods")
+        if namespaces == []:  # No pod could be read.
+            return data
+        records = self.workloads.build_records(git, autoscaled, namespaces)
+        return {**data, "objects": [*data["objects"], *records]}
 
 
 def collect_snapshot(
@@ -125,7 +139,8 @@ def collect_snapshot(
     objects = _read_objects(reader)
     autoscalers = _read_autoscalers(reader)
     vertical_autoscalers = _read_vertical_autoscalers(kubectl, reader)
-    _read_workloads(reader, usage)
+    workloads = LiveWorkloads(pools, resolve_features(version))
+    _read_workloads(reader, usage, workloads)
     if not (pools or objects or usage.unique_pods):
         raise SnapshotError("found nothing to read; check your permissions, or pass --namespace")
     if prometheus:
@@ -155,13 +170,16 @@ def collect_snapshot(
         "usage": entries,
     }
     notes = [*_describe_gaps(reader, usage, prometheus)]
+    if workloads.unreadable:
+        count = format_count(workloads.unreadable, "pod")
+        notes.append(f"The room of {count} is not recorded, because qoslint cannot read the spec.")
     if not digest:
         notes.append(_NO_DIGEST)
     if data["unconfirmed"]:
         notes.append(_UNCONFIRMED)
     if prometheus:
         notes += _describe_missing_evidence(entries)
-    return CollectedSnapshot(data, tuple(notes))
+    return CollectedSnapshot(data, tuple(notes), workloads)
 
 
 def format_snapshot(data: dict[str, Json]) -> str:
@@ -261,14 +279,16 @@ def _require_same_cluster(previous: Snapshot | None, digest: str) -> str:
 
 
 def _read_objects(reader: _ClusterReader) -> list[Json]:
-    objects = []
+    objects, quota_records = [], []
     for resource in _OBJECTS:
         by_name = {}
         for live in reader.list_objects(resource):
             if reduced := reduce_object(resource.api_version, resource.kind, live):
                 by_name[live["metadata"].get("namespace", ""), live["metadata"]["name"]] = reduced
+            if resource.kind == "ResourceQuota" and (record := record_quota_use(live)):
+                quota_records.append(record)
         objects += [by_name[key] for key in sorted(by_name)]
-    return objects
+    return objects + sorted(quota_records, key=str)
 
 
 def _read_autoscalers(reader: _ClusterReader) -> dict[str, list[str]]:
@@ -298,14 +318,17 @@ def _format_target(autoscaler: Json, field: str) -> str:
     return f"{autoscaler['metadata']['namespace']}/{kind}/{name}"
 
 
-def _read_workloads(reader: _ClusterReader, usage: WorkloadUsage) -> None:
+def _read_workloads(reader: _ClusterReader, usage: WorkloadUsage, workloads: LiveWorkloads) -> None:
     for resource in _CONTROLLERS:
         group = resource.api_version.partition("/")[0]
         for live in reader.list_objects(resource):
             metadata = live["metadata"]
             usage.add_controller(metadata["namespace"], group, resource.kind, metadata["name"])
+            if group == "apps":
+                workloads.add_controller(resource.kind, live)
     for pod in reader.list_objects(_PODS):
         usage.add_pod(pod)
+        workloads.add_pod(pod)
 
 
 def _read_history(prometheus: Prometheus, window: str, usage: WorkloadUsage) -> None:

@@ -5,19 +5,24 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from operator import attrgetter
 
+from qoslint.analysis.budgets.loads import Share
 from qoslint.analysis.budgets.node_balances import NodeBalance
 from qoslint.analysis.budgets.node_problems import describe_shortage
+from qoslint.analysis.budgets.nodes import NodeLoad
+from qoslint.analysis.budgets.recorded import merge_users
 from qoslint.cluster.assembly.cluster import Cluster
+from qoslint.cluster.nodes.live_nodes import POOL_LABELS
 from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import Basis
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_truncated
-from qoslint.reports.common.budgets import NO_ROOM, OMISSION_LABELS
+from qoslint.reports.common.budgets import NO_ROOM, OMISSION_LABELS, describe_records
 from qoslint.reports.common.console import Block, join, render, styled
 from qoslint.reports.common.nodes import describe_size
 from qoslint.reports.common.prose import append_location, format_clusters
 from qoslint.reports.explain.room import FoundNodes, describe_memory_limits, describe_node_loss
 from qoslint.reports.explain.text.budget_tables import join_names, tabulate_keys, tabulate_users
+from qoslint.source.edit.annotated_yaml import format_flow_value
 
 _LEGEND = (
     "NEEDED is a minimum. Jobs, unchecked input, another repository or a program may use more, so "
@@ -76,8 +81,10 @@ def _build_body(balance: NodeBalance, first: NodeBalance, style: Style) -> Itera
         yield from (f"  - {line}" for line in missing)
         yield ""
 
-    yield tabulate_keys(balance.keys.values(), "RESOURCE", "ALLOCATABLE")
+    yield from tabulate_keys(balance.keys.values(), "RESOURCE", "ALLOCATABLE")
     yield ""
+    if notes := [*describe_records(balance), *_suggest_maximum(balance)]:
+        yield from (*notes, "")
     is_proved = balance.excess is not None and balance.excess.basis is Basis.PROOF
     for text in describe_lack_of_room(balance, style):
         yield from (styled(text, "error" if is_proved else "warning"), "")
@@ -85,15 +92,34 @@ def _build_body(balance: NodeBalance, first: NodeBalance, style: Style) -> Itera
     yield f"One node lost:  {describe_node_loss(balance)}"
 
     # A workload that needs only some of these profiles is in their section.
-    own = [share for share in load.shares if share.is_daemon or share.profiles == load.profiles]
+    needed, own = _select_own(load), _select_own(balance.total)
+    users = merge_users(needed, own)
     keys = [item.key for item in balance.known_keys]
-    table = tabulate_users(("WORKLOAD", "PODS"), [i for i in own if i.max_count], keys, style)
+    table = tabulate_users(("WORKLOAD", "PODS"), [i for i in users if i.max_count], keys, style)
     if blocks := list(table):
         yield ""
         yield from blocks
-    if len(own) < len(load.shares):
+    if len(needed) < len(load.shares) or len(own) < len(balance.total.shares):
+        column = "TOTAL" if balance.has_records else "NEEDED"
         yield ""
-        yield "NEEDED includes the workloads that are listed under some of these profiles."
+        yield f"{column} includes the workloads that are listed under some of these profiles."
+
+
+def _select_own(load: NodeLoad) -> list[Share]:
+    return [share for share in load.shares if share.is_daemon or share.profiles == load.profiles]
+
+
+def _suggest_maximum(balance: NodeBalance) -> Iterator[str]:
+    pools = balance.load.pools
+    if balance.has_records and len(pools) == 1 and not balance.load.has_maximum:
+        [node] = (pool.node for pool in pools.values())
+        if node.ref.object.source != balance.cluster.snapshot.file:
+            yield "For warnings, state the `maxCount` of this profile."
+        elif node.labels.keys().isdisjoint(POOL_LABELS):  # Its name can change.
+            yield "For warnings, set `fixedNodes: true` in .qoslint.yaml."
+        else:
+            entry = f"{{name: {format_flow_value(node.name)}, maxCount: N}}"
+            yield f"For warnings, add `{entry}` to `nodes` in .qoslint.yaml."
 
 
 def describe_lack_of_room(balance: NodeBalance, style: Style) -> Iterator[str]:

@@ -1,0 +1,177 @@
+"""A total that includes a snapshot's records only warns."""
+
+import json
+import random
+
+import pytest
+
+from qoslint.config.records import API_VERSION
+from tests.scenarios.nodes.builders import CONFIG, build_app, build_pool, write
+from tests.scenarios.quotas.builders import (
+    build_autoscaler,
+    build_batch,
+    build_exposure,
+    build_quota,
+    read_output,
+)
+from tests.scenarios.records.builders import FILE, MEMORY, read_nodes, read_quota
+from tests.usage.snapshot.builders import days_ago, snapshot
+
+MAXIMUM = {"nodes": [{"name": "general", "maxCount": 2}]}
+BUDGETS = {
+    "QOS803": write(build_quota({MEMORY: "16Gi"}), file="quota.yaml"),
+    "QOS815": {CONFIG: json.dumps(MAXIMUM)},
+}
+"""Each has room for 16Gi."""
+each_budget = pytest.mark.parametrize("rule", BUDGETS)
+
+
+def build_record(name="db", kind="RecordedWorkload", **fields):
+    header = {"apiVersion": API_VERSION, "kind": kind}
+    own = {"of": "StatefulSet", "pods": 10, "each": {MEMORY: "1Gi"}, "pools": ["general"]}
+    return {**header, "metadata": {"name": name, "namespace": "shop"}, **own, **fields}
+
+
+def record(*records, age=0):
+    return {FILE: snapshot(objects=records, nodes=[build_pool(maximum=None)], date=days_ago(age))}
+
+
+def check(history, *arguments):
+    result = history.run("check", "--select=QOS803,QOS815", "--format=json", *arguments)
+    assert result.stdout, result.exception
+    return json.loads(result.stdout)["findings"]
+
+
+@each_budget
+@pytest.mark.parametrize(
+    ("objects", "words"),
+    [
+        ([build_app("web", 7)], ("has no room for its pods", "cannot all run")),
+        ([build_app("web", 3, "2Gi", rolls=True)], ("stalls", "cannot be updated")),
+        ([build_app("web"), build_autoscaler("web", 1, 7)], ("cannot scale", "cannot scale")),
+    ],
+)
+def test_total_warns_in_a_full_run_and_in_a_change(history, rule, objects, words):
+    history.commit(BUDGETS[rule] | record(build_record()) | write(build_app("web")))
+    assert check(history) == []
+    history.commit(write(*objects))
+    for arguments in ((), ("--since=HEAD~1",)):
+        [finding] = check(history, *arguments)
+        assert (finding["rule"], finding["severity"]) == (rule, "warning")
+        assert f"probably {words[rule == 'QOS815']}" in finding["message"]
+        assert (
+            "adds 10Gi, including 10Gi for StatefulSet shop/db" in finding["related"][0]["message"]
+        )
+
+
+def test_total_leaves_no_room_for_a_cron_job(history):
+    history.commit(BUDGETS["QOS803"] | record(build_record()) | write(build_batch("sync", "7Gi")))
+    [finding] = check(history)
+    assert "probably has no room beside the replicas" in finding["message"]
+
+
+def test_quota_that_is_lowered_below_what_others_use_gets_a_warning(history):
+    history.commit(BUDGETS["QOS803"] | record(build_record()))
+    history.commit(write(build_quota({MEMORY: "9Gi"}), file="quota.yaml"))
+    assert [item["severity"] for item in check(history, "--since=HEAD~1")] == ["warning"]
+
+
+@each_budget
+@pytest.mark.parametrize(("replicas", "verdict"), [(7, []), (9, ["warning"]), (17, ["error"])])
+def test_change_is_told_only_about_a_larger_excess(history, rule, replicas, verdict):
+    history.commit(BUDGETS[rule] | record(build_record()) | write(build_app("web", 8)))
+    history.commit(write(build_app("web", replicas)))
+    findings = check(history, "--since=HEAD~1")
+    assert [item["severity"] for item in findings if item["rule"] == rule] == verdict
+
+
+@each_budget
+@pytest.mark.parametrize(("age", "findings"), [(29, 1), (31, 0)])
+def test_old_records_are_shown_but_do_not_warn(history, rule, age, findings):
+    history.commit(BUDGETS[rule] | record(build_record(), age=age) | write(build_app("web", 7)))
+    assert len(check(history)) == findings
+    assert read_nodes(history)["general"] == ("7Gi", "10Gi")
+
+
+@pytest.mark.parametrize(("config", "findings"), [("{}", 0), ("fixedNodes: true", 1)])
+def test_nodes_need_a_maximum(history, config, findings):
+    history.commit({CONFIG: config} | record(build_record()) | write(build_app("web", 7)))
+    assert len(check(history)) == findings
+
+
+def test_pods_that_a_rollout_can_preempt_leave_it_room(history):
+    app = build_app("web", 3, "2Gi", rolls=True, priorityClassName="system-cluster-critical")
+    history.commit(BUDGETS["QOS815"] | record(build_record()) | write(app))
+    assert check(history) == []
+
+
+def test_snapshot_without_records_adds_nothing(history):
+    history.commit(BUDGETS["QOS803"] | record() | write(build_app("web", 7)))
+    assert read_quota(history) == read_nodes(history)["general"] == ("7Gi", None)
+    assert "RECORDED" not in read_output(history, "explain", "nodes")
+
+
+@pytest.mark.parametrize(
+    "damage",
+    [
+        {"pods": -1},
+        {"pods": True},
+        {"each": {MEMORY: "much"}},
+        {"each": {MEMORY: "1e400"}},
+        {"each": {"memory": "1Gi"}},
+        {"each": None},
+        {"pools": [["general"]]},
+        {"metadata": None},
+        {"kind": ["RecordedWorkload"]},
+        {"kind": "RecordedQuota"},
+        {"source": {}},
+        {"priority": "high"},
+    ],
+)
+def test_damaged_record_is_named_and_the_rest_counts(history, damage):
+    files = record(build_record("bad") | damage, build_quota({MEMORY: "16Gi"}), build_record())
+    history.commit(files | write(build_app("web")))
+    assert read_quota(history) == ("1Gi", "10Gi")
+    assert f"{FILE}:7: Ignored 1 damaged record" in read_output(history, "check")
+    assert history.status("check", "--require-complete") == 0
+
+
+def generate_records(rng):
+    for name in rng.sample(["web", "api", "db", "other"], 3):
+        fields = {
+            "of": rng.choice(["Deployment", "Deployment", "DaemonSet"]),
+            "pods": rng.choice([0, 1, 9, 40, "damaged"]),
+            "each": {MEMORY: rng.choice(["0", "1Gi", "7Gi", "99Gi"])},
+            "perNode": rng.random() < 0.2,
+            "autoscaled": rng.sample(["count", "size"], rng.randrange(3)),
+            **rng.choice([{}, {"source": "apps.yaml"}]),
+        }
+        yield build_record(
+            name, rng.choice(["RecordedWorkload"] * 3 + ["UnmatchedWorkload"]), **fields
+        )
+    yield build_record("budget", "RecordedQuota", used={"services": rng.randrange(5)})
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_no_record_changes_an_exit_status(history, seed):
+    rng = random.Random(seed)
+
+    def generate_apps():
+        apps = [
+            build_app(i, rng.choice([1, 3, 7, 14]), rolls=rng.random() < 0.5)
+            for i in ("web", "api")
+        ]
+        return write(*apps, *map(build_exposure, "abc"[: rng.randrange(4)]))
+
+    severity = rng.choice([{}, {"QOS8": "error"}])
+    quota = build_quota({MEMORY: rng.choice(["12Gi", "30Gi"]), "services": 2})
+    files = {CONFIG: json.dumps(MAXIMUM | {"rules": {"severity": severity}})}
+    files |= write(quota, file="quota.yaml") | generate_apps()
+    change, records = generate_apps(), list(generate_records(rng))
+    statuses = []
+    for recorded in (record(), record(*records)):
+        history.commit(files | recorded)
+        history.commit(change)
+        options = ((), ("--since=HEAD~1",))
+        statuses.append([history.status("check", "--require-complete", *i) for i in options])
+    assert statuses[0] == statuses[1]

@@ -9,6 +9,7 @@ from qoslint.analysis.budgets.claims import ClaimOmission
 from qoslint.analysis.budgets.loads import Omission, Origin, Share
 from qoslint.analysis.budgets.room import Balance, KeyBalance
 from qoslint.core.results.findings import Basis
+from qoslint.core.text import join_truncated
 from qoslint.k8s.admission.object_counts import POD_KIND, find_counted_kind
 from qoslint.k8s.admission.volume_claims import CLAIM_KIND
 from qoslint.reports.common.documents import BudgetKeyJson, BudgetUserJson, RecordsJson
@@ -59,6 +60,16 @@ def serialize_key(balance: KeyBalance) -> BudgetKeyJson:
         figures["rollout"] = format_exact(need.rollout, key)
         figures["autoscalers"] = format_exact(need.autoscalers, key)
     return figures
+
+
+def describe_omissions(balance: Balance) -> Iterator[str]:
+    """Yield a line without a period for each kind of user that a budget leaves out."""
+    for reason, names in balance.omissions.items():
+        listed = join_truncated(names, len(names))
+        if reason == ClaimOmission.UNKNOWN_CLASS:
+            yield f"{UNKNOWN_CLASS}: {listed}"
+        else:
+            yield f"Not counted: {OMISSION_LABELS[reason]}: {listed}"
 
 
 def describe_records(balance: Balance) -> Iterator[str]:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from qoslint.analysis.budgets.claims import ClaimOmission
 from qoslint.analysis.budgets.node_balances import NodeBalance
 from qoslint.analysis.budgets.node_problems import describe_shortage
 from qoslint.analysis.budgets.room import Activity, Balance, BlockedActivity
@@ -16,8 +15,7 @@ from qoslint.diff.budgets import BudgetChange, KeyChange
 from qoslint.reports.common.budgets import (
     CREATED_OBJECTS,
     NO_ROOM,
-    OMISSION_LABELS,
-    UNKNOWN_CLASS,
+    describe_omissions,
     select_object_keys,
     serialize_key,
 )
@@ -80,12 +78,7 @@ def _name_budget(balance: Balance) -> str:
 
 def _describe_budget(change: BudgetChange) -> Iterator[str]:
     if change.after:
-        for reason, names in change.after.omissions.items():
-            listed = join_truncated(names, len(names))
-            if reason == ClaimOmission.UNKNOWN_CLASS:
-                yield f"{UNKNOWN_CLASS}: {listed}"
-            else:
-                yield f"Not counted: {OMISSION_LABELS[reason]}: {listed}"
+        yield from describe_omissions(change.after)
     known = [item.after for item in change.keys if item.after and item.after.need]
     if select_object_keys(item.key for item in known if item.recorded is None):
         yield CREATED_OBJECTS

@@ -29,10 +29,8 @@ from qoslint.eviction.population import (
 )
 from qoslint.eviction.simulation import build_node, estimate_unrequested_usage
 from qoslint.eviction.usage import CandidateSet, compute_pressure
-from qoslint.k8s.api.pod import CPU, MEMORY, ResourceList
-from qoslint.k8s.api.pod_resources import pod_limits, pod_requests
-from qoslint.k8s.api.qos import iter_qos_blocks
-from qoslint.k8s.api.quantity import NANOS_PER_UNIT, ZERO, divide_amounts
+from qoslint.k8s.api.pod import MEMORY, ResourceList
+from qoslint.k8s.api.quantity import NANOS_PER_UNIT
 from qoslint.k8s.kubelet.thresholds import MEMORY_SIGNALS, Signal, get_threshold_quantity
 from qoslint.usage.measurements import ClusterMeasurements
 
@@ -48,16 +46,6 @@ class ExplorerThreshold(TypedDict):
     podsOnly: bool
     level: int
     minReclaim: int
-
-
-class ExplorerTotal(TypedDict):
-    """Sums over a node's members, in cores or bytes. `unlimited` counts pods without a limit."""
-
-    resource: str
-    allocatable: float
-    requests: float
-    limits: float
-    unlimited: int
 
 
 class ExplorerMeasurement(TypedDict):
@@ -120,7 +108,6 @@ class ExplorerNode(TypedDict):
     unrequestedUsage: int
     """The usage of an unmeasured pod whose request is below `minPlausibleRequest`."""
     thresholds: list[ExplorerThreshold]
-    totals: list[ExplorerTotal]
     members: list[ExplorerMember]
     stopped: list[int]
     """The workload of each pod without a running container. The kubelet ranks these first."""
@@ -180,11 +167,6 @@ def serialize_node(
         "minPlausibleRequest": _MIN_PLAUSIBLE_REQUEST,
         "unrequestedUsage": assumed,
         "thresholds": list(_serialize_thresholds(kubelet)),
-        "totals": [
-            _sum_resource(name, population, kubelet)
-            for name in (CPU, MEMORY)
-            if get_allocatable(kubelet).get(name, ZERO).nanos
-        ],
         "members": list(_serialize_members(population, candidates, selected, measured, indexes)),
         "stopped": stopped,
         "assumptions": assumptions,
@@ -276,24 +258,6 @@ def _serialize_thresholds(kubelet: Kubelet) -> Iterator[ExplorerThreshold]:
                 "level": threshold.resolve(capacity).value(),
                 "minReclaim": get_threshold_quantity(reclaim, capacity).value() if reclaim else 0,
             }
-
-
-def _sum_resource(name: str, population: Population, kubelet: Kubelet) -> ExplorerTotal:
-    requests = limits = unlimited = 0
-    for member in population.members:
-        pod, features = member.evaluation.effective.pod, kubelet.features
-        requests += pod_requests(pod, features).get(name, ZERO).nanos
-        limits += pod_limits(pod, features).get(name, ZERO).nanos
-        unlimited += any(
-            name not in block.resources.limits for block in iter_qos_blocks(pod, features)
-        )
-    return {
-        "resource": name,
-        "allocatable": divide_amounts(get_allocatable(kubelet)[name].nanos, NANOS_PER_UNIT),
-        "requests": divide_amounts(requests, NANOS_PER_UNIT),
-        "limits": divide_amounts(limits, NANOS_PER_UNIT),
-        "unlimited": unlimited,
-    }
 
 
 def _describe_assumptions(population: Population, kubelet: Kubelet, measured: int) -> Iterator[str]:

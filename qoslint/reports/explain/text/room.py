@@ -46,7 +46,7 @@ def render_room(found: FoundNodes, style: Style) -> str:
 
     def identify(balance: NodeBalance) -> tuple[str, str, bool, str]:
         body = render(_build_body(balance, first[balance.cluster], style), style)
-        return balance.label, _describe_nodes(balance), balance.cluster.variant is None, body
+        return balance.label, describe_nodes(balance), balance.cluster.variant is None, body
 
     for (label, nodes, _, body), group in group_by(found.balances, identify).items():
         place = append_location(_name_clusters([i.cluster for i in group]), found.locate(group[0]))
@@ -61,7 +61,7 @@ def _name_clusters(clusters: Sequence[Cluster]) -> str:
     return format_clusters((item.name for item in clusters), clusters[0].variant is not None)
 
 
-def _describe_nodes(balance: NodeBalance) -> str:
+def describe_nodes(balance: NodeBalance) -> str:
     """Return a phrase such as `2 nodes, at most 6`."""
     load = balance.load
     if load.has_maximum and load.has_count:

@@ -7,6 +7,7 @@ import { computeQos } from "qoslint/kubelet";
 import { formatDaemonsKey, formatSelectionKey } from "qoslint/links";
 import { renderOomOrder, renderRanking } from "qoslint/orders";
 import { renderOutcome } from "qoslint/outcome";
+import { renderNodeRoom } from "qoslint/room";
 import { buildScenario, sumRequests } from "qoslint/scenario";
 import { bind, data, getNode, listNodes, reset, state, update } from "qoslint/state";
 import {
@@ -55,7 +56,8 @@ export function renderExplorer() {
         ${renderRanking(scenario)}${renderOomOrder(scenario)}${renderEditor(scenario)}
       </div>`
     : "";
-  return html`<section>
+  return html`${renderNodeRoom(node)}
+    <section>
       <div class="toolbar">
         <h2>Node memory</h2>
         <select aria-label="Node profile" @change=${selectNode}>${options}</select>

@@ -91,13 +91,14 @@ function describeOomKill({ node, used, daemons, oomOrder: [first] }) {
  * Name the pods that the outcome does not count, since they may change it.
  * @param {Scenario} scenario
  */
-function listOmissions({ members }) {
+function listOmissions({ node, members }) {
   const omissions = [];
   const offNode = members.filter(({ isOn }) => !isOn).length;
   if (offNode) omissions.push(`This leaves out ${formatCount(offNode, "pod")} off the node.`);
   const copies = Map.groupBy(members, ({ workload }) => workload);
   if (members.some(({ workload, replicas }) => replicas > (copies.get(workload)?.length ?? 0))) {
-    omissions.push("Further replicas of a workload are not counted, but may share the node.");
+    const place = node.isOnlyNode ? "although they need this node too" : "but may share the node";
+    omissions.push(`Further replicas of a workload are not counted, ${place}.`);
   }
   return omissions;
 }

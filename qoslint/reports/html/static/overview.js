@@ -1,15 +1,14 @@
-/** The overview of one cluster: errors and exposed workloads first, then everything else. */
+/** The overview of one cluster: errors, room and exposed workloads first, then everything else. */
 
 import { html } from "lit-html";
 import { renderGroupBadge, renderGroups } from "qoslint/groups";
 import { classifyResource, getQosBlocks, RESOURCES } from "qoslint/kubelet";
 import { formatWorkloadKey } from "qoslint/links";
+import { renderRoom } from "qoslint/room";
 import { bind, data, getCluster, isListed, state, update } from "qoslint/state";
 import {
   formatBlock,
-  formatBytes,
   formatCount,
-  formatNode,
   hasClusters,
   isError,
   paginate,
@@ -40,13 +39,13 @@ export function renderOverview() {
   const errors = findings.filter(isError);
   const others = findings.filter((finding) => !isError(finding));
   const pods = html`${renderOversized(workloads)}${renderGroups(workloads)}
-    <div class="columns">${renderNamespaces(workloads)}${renderNodeTotals(cluster)}</div>
-    ${renderWorkloads(cluster)}`;
+    ${renderNamespaces(workloads)}${renderWorkloads(cluster)}`;
   const empty = html`<p class="notice">
     No pods were found. Run <code>qoslint check -v</code> to see which files were read.
   </p>`;
   return html`${renderOtherErrors(errors.length)}
     ${renderFindings("errors", "error", errors, 3)}
+    ${renderRoom(cluster)}
     ${workloads.length ? pods : empty}
     ${renderUnchecked()}
     ${renderFindings("findings", "other finding", others, 20)}`;
@@ -91,34 +90,6 @@ function renderNamespaces(clusterWorkloads) {
     <p class="legend">${legend}</p>
     <div class="meters">${rows}</div>${more}
   </section>`;
-}
-
-/** @param {string} cluster */
-function renderNodeTotals(cluster) {
-  const nodes = data.nodes.filter((node) => node.cluster === cluster && !node.isGeneric);
-  if (!nodes.length) return "";
-  const { visible, more } = paginate("nodes", nodes, 2);
-  const profiles = visible.map(
-    (node) => html`<h3>${formatNode(node)}: ${formatCount(node.members.length, "pod")}</h3>
-      <div class="meters">${node.totals.map(renderTotal)}</div>`,
-  );
-  return html`<section>
-    <h2>Requests and limits against allocatable</h2>
-    <p class="muted">Totals of the pods that can run on a profile, compared with one node. A workload counts once, unless all its replicas are known to share the node.</p>
-    ${profiles}${more}
-  </section>`;
-}
-
-/** @param {NodeProfile["totals"][number]} total */
-function renderTotal({ resource, allocatable, requests, limits, unlimited }) {
-  const format = resource === "memory" ? formatBytes : String;
-  return Object.entries({ requests, limits }).map(
-    ([list, amount]) => html`<span>${resource} ${list}</span>
-      <span class="bar">${renderSegment(amount > allocatable ? "warning" : "note", amount / allocatable)}</span>
-      <span>${format(amount)} of ${format(allocatable)}
-        <small>${list === "limits" && unlimited ? `${unlimited} unlimited` : ""}</small>
-      </span>`,
-  );
 }
 
 /** @param {string} cluster */

@@ -103,16 +103,27 @@ interface NodeProfile {
   minPlausibleRequest: number;
   unrequestedUsage: number;
   thresholds: Threshold[];
-  totals: {
-    resource: Resource;
-    allocatable: number;
-    requests: number;
-    limits: number;
-    unlimited: number;
-  }[];
   members: Member[];
   stopped: number[];
   assumptions: string[];
+}
+
+interface Budget {
+  cluster: string;
+  title: string;
+  profiles: string[];
+  problems: string[];
+  keys: {
+    key: string;
+    needed: string;
+    recorded: string | null;
+    total: string;
+    limit: string;
+    left: string;
+    fullness: number;
+    isExceeded: boolean;
+  }[];
+  notes: string[];
 }
 
 interface Finding {
@@ -146,6 +157,7 @@ interface ReportData {
   workloads: Workload[];
   scopes: Scope[];
   nodes: NodeProfile[];
+  room: Budget[];
   findings: Finding[];
   unchecked: string[];
 }

@@ -124,6 +124,7 @@ def report_missing_class(
         help=MISSING_CLASS_HELP if rejection and not suggestion else suggestion,
         heading=heading,
         entry_text=f"{shown!r} for {OBJECT}",
+        cause=name,
         doubts=rejection.doubts if rejection else (),
         may_be_defined_elsewhere=severity is Severity.WARNING and not (rejection or suggestion),
     )

@@ -56,7 +56,11 @@ def get_shown_name(name: str) -> str:
 
 def describe_place(name: str) -> str:
     """Return what to call a cluster or variant in a list, where it cannot be left out."""
-    return (name.shown or name.phrase) if isinstance(name, MadeUpName) else name
+    if not isinstance(name, MadeUpName):
+        return name
+    if is_standalone_name(name):  # The project has clusters too.
+        return f"environment {name.shown}" if name.shown else "the files with cluster unknown"
+    return name.shown or name.phrase
 
 
 def format_choices(names: Collection[str]) -> str:
@@ -70,8 +74,7 @@ def format_choices(names: Collection[str]) -> str:
 
 def append_place(text: str, name: str) -> str:
     """Append `in prod` for a cluster or an environment that has a name."""
-    shown = get_shown_name(name)
-    return f"{text} in {shown}" if shown else text
+    return f"{text} in {describe_place(name)}" if get_shown_name(name) else text
 
 
 def rank_environment(name: str) -> int:

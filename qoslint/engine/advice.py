@@ -46,8 +46,10 @@ def get_list_order(
 
     Among them, production comes first, then services before jobs, then stateful workloads, and
     then the team's own. Warnings and notes about the input, such as a target that cannot be
-    rendered, come last.
+    rendered, come next. Helm's tests come last, because only `helm test` creates them.
     """
+    if evaluated and "test" in evaluated.workload.tags:
+        return (3,)
     if page.code.startswith(_INPUT_FAMILY) and severity is not Severity.ERROR:
         return (2,)
     if evaluated is None or not page.advice:

@@ -185,6 +185,7 @@ def _build_finding(
         listing=Listing(
             order=get_group_order(items),
             is_chart_default=_is_chart_default(items),
+            is_requested=first.rule.is_requested,
             is_traced=not first.untraced,
             is_missing_request=first.rule.page.advice == "sizing",
         ),
@@ -206,6 +207,7 @@ def _build_wording(violation: Violation, amounts_to_keep: str) -> Wording:
         subject=label if label in violation.message else "",
         heading=violation.heading,
         entry_text=violation.entry_text,
+        cause=violation.cause,
         advice=_format_help(violation),
         field_to_set=_find_field_to_set(violation),
         amounts_to_keep=amounts_to_keep,

@@ -50,6 +50,15 @@ class Rule:
         """Whether its check is one of qoslint's own."""
         return self.page.check.startswith(_BUILTIN_CHECKS)
 
+    @property
+    def is_requested(self) -> bool:
+        """Whether the user asked for its findings, through a setting, a plugin or usage data."""
+        is_chosen = self.reports_pedantic or self.page.preset == "opt-in" or not self.is_builtin
+        has_own_input = (
+            RuleTrait.EXPECTATION in self.page.traits or self.check.kind.requires is Input.USAGE
+        )
+        return is_chosen or has_own_input or self.configured_severity is not None
+
     @cached_property
     def check(self) -> Check:
         """The check with the options bound, imported on first use."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from qoslint.cluster.nodes.configuration import NodeConfiguration
+from qoslint.cluster.nodes.profile import MAX_PODS
 from qoslint.core.results.findings import OBJECT, Problem
 from qoslint.k8s.api.pod import MEMORY
 
@@ -21,7 +22,7 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
     config = node.configuration
     if config is None or not node.is_complete or node.os != "linux" or node.rejections:
         return
-    if not node.fields:
+    if not node.fields or _states_only_size(node):
         return  # The profile has no kubelet configuration.
     if not node.has_reservation(MEMORY):
         reservations = [name for name in ("systemReserved", "kubeReserved") if name in node.fields]
@@ -44,3 +45,9 @@ def check_node(node: NodeConfiguration) -> Iterator[Problem]:
                 f"{field} of {OBJECT} has no effect: {_ENFORCE_FIELD} omits {enforcement}.",
                 help=f"Add `{enforcement}` to {_ENFORCE_FIELD}, or remove {field}.",
             )
+
+
+def _states_only_size(node: NodeConfiguration) -> bool:
+    """Return whether a profile has only `maxPods`. A kubelet's own file omits what is not set."""
+    has_file = node.kubelet is None or node.kubelet.node.own_kubelet_fields is None
+    return not has_file and node.fields.keys() == {MAX_PODS}

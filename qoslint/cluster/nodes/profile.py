@@ -181,14 +181,14 @@ class NodeProfile:
     is_generic: bool = False
     """Whether the node is only assumed, because its cluster has no profile."""
     own_kubelet_fields: frozenset[str] | None = field(default=None, compare=False)
-    """For a profile from a preset, the kubelet fields that the user sets. None without a preset."""
+    """The kubelet fields that the user sets. None if a `kubeletConfig` file decides them all."""
     k3s_file: str = field(default="", compare=False)
     """Its `kubeletConfig`, if that is a k3s file."""
     k3s_overrides: frozenset[str] = field(default=frozenset(), compare=False)
     """The kubelet fields for which the profile has a value of its own, instead of that file's."""
 
     def is_left_to_preset(self, names: Iterable[str]) -> bool:
-        """Return whether a preset decides all of these kubelet fields, even by omitting them."""
+        """Return whether a preset or the kubelet's defaults decide all of these kubelet fields."""
         return self.own_kubelet_fields is not None and self.own_kubelet_fields.isdisjoint(names)
 
     @property

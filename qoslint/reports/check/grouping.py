@@ -11,6 +11,7 @@ A list is built from the fields of `Wording`. A rule gives one heading to each c
 short text to each entry. If it gives only a message, the messages are listed under the summary of
 the rule. Entries with the same advice form a section, which ends with that advice.
 
+Warnings to which their rule gives the same cause, such as one missing node label, share an entry.
 Errors are listed only if many objects have the same one, like a removed API version, or if one
 object has many in one file.
 """
@@ -35,7 +36,7 @@ from qoslint.core.results.findings import (
     choose_move,
     describe_values_keys,
 )
-from qoslint.core.results.report import Report, RuleInfo
+from qoslint.core.results.report import Report, RuleInfo, fold_chart_defaults
 from qoslint.core.span import format_field_path
 from qoslint.core.text import format_count, join_truncated
 from qoslint.reports.check.findings import (
@@ -166,6 +167,11 @@ def _identify_problem(finding: Finding) -> Hashable:
     return _identify_list(finding), wording.entry_text or wording.template, wording.advice
 
 
+def _identify_cause(finding: Finding) -> Hashable:
+    cause = _get_wording(finding).cause if finding.severity is Severity.WARNING else ""
+    return cause or _identify_entry(finding)
+
+
 def _identify_entry(finding: Finding) -> Hashable:
     if _is_named_by_keys(finding):
         # Releases of different clusters can have the same name.
@@ -181,19 +187,26 @@ def _is_named_by_keys(finding: Finding) -> bool:
 
 
 def _choose_entries(findings: Sequence[Finding], limit: int) -> list[_Alike]:
-    """Return the entries to show, in their order. Each file gets one before any gets a second."""
+    """Return the entries to show, in their order.
+
+    Each file gets one before any gets a second, and Helm's tests get what is left.
+    """
     entries: list[_Alike] = []
     turns = []
     per_line: Counter[str] = Counter()
     per_file: Counter[str] = Counter()
     traced = [finding for finding in findings if finding.listing.is_traced]
-    for alike in group_by(traced, _identify_entry).values():
+    for members in group_by(traced, _identify_cause).values():
+        alike = members
+        if _get_wording(members[0]).cause:
+            # An entry names more objects, but no further problem, such as another rejected field.
+            alike, *_ = group_by(members, _identify_problem).values()
         location = alike[0].location
         per_line[format_location(location)] += 1
         if per_line[format_location(location)] <= _MAX_ENTRIES_PER_LINE:
             per_file[location.file] += 1
             entries.append(alike)
-            turns.append(per_file[location.file])
+            turns.append((alike[0].listing.order[:1], per_file[location.file]))
     chosen = sorted(range(len(entries)), key=turns.__getitem__)[:limit]
     return [entries[index] for index in sorted(chosen)]
 
@@ -284,6 +297,14 @@ def describe_other_objects(finding: Finding, *, is_shortened: bool = True) -> st
         verb = "also affects" if named else "affects"
         parts.append(f"{verb} {listed}")
     return f"({'; '.join(parts)})" if parts else ""
+
+
+def count_notes(notes: Sequence[Finding], report: Report) -> str:
+    """Return the line that stands for the notes that are not shown, and names their rules."""
+    names = {rule.code: rule.name for rule in report.rules}
+    rules = (f"{code} {names[code]}" for code in dict.fromkeys(note.rule for note in notes))
+    count = format_count(len(fold_chart_defaults(notes)), "note")
+    return f"Not shown: {count} ({', '.join(rules)})."
 
 
 def summarize_notes(notes: Iterable[Finding], report: Report) -> Iterator[NoteSummary]:

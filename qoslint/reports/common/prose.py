@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TypeAlias
 
-from qoslint.cluster.names import get_shown_name
+from qoslint.cluster.names import STANDALONE, get_shown_name
 from qoslint.core.text import format_count, join_truncated, join_with_and
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, QuantityError, parse_quantity
 from qoslint.reports.common.documents import LocationJson
@@ -117,7 +117,7 @@ def describe_places(
             listed = join_truncated(map(get_shown_name, sorted(sorted(own), key=rank)), limit=limit)
             phrases.append(f"in {noun}{plural} {listed}")
     if phrases and "" in variants:
-        phrases.append("elsewhere")
+        phrases.append("with cluster unknown" if STANDALONE in unique else "elsewhere")
     return ", and ".join(phrases)
 
 

@@ -119,7 +119,7 @@ def _describe_rule(placement: PlacementJson, cluster: str) -> str:
         return "It counts here only as context."
     if rule == PlacementRule.STANDALONE:
         if reason:
-            return f"It is in no cluster, and {reason}."
+            return f"Its cluster is unknown, and {reason}."
         is_configured = placement["deployment"] == Deployment.CONFIGURED
         return "The configuration lists it, but names no cluster." if is_configured else ""
     if placement["listedPath"] is not None:

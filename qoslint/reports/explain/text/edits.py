@@ -7,9 +7,9 @@ from operator import itemgetter
 from typing import NamedTuple
 
 from qoslint.cluster.admission.wording import format_size
-from qoslint.cluster.names import get_shown_name
+from qoslint.cluster.names import describe_place, get_shown_name, rank_environment
 from qoslint.core.grouping import group_by
-from qoslint.core.text import join_with_and
+from qoslint.core.text import join_truncated, join_with_and
 from qoslint.k8s.api.pod import CPU
 from qoslint.k8s.api.quantity import parse_quantity
 from qoslint.reports.common.console import Block, join
@@ -25,6 +25,8 @@ from qoslint.reports.explain.edits import (
 )
 
 _CHOSEN_BY_USER = "<value>"
+_MAX_SHARERS = 5
+_EXAMPLE_SHARERS = 3
 _MAX_LINE = 80
 
 
@@ -64,17 +66,29 @@ def format_edit_set(
     if edit_set["unchanged"]:
         yield "The chart may drop its defaults once you set one value, so set all of these."
     if edit_set["sharers"]:
-        yield f"This also changes {join_with_and(_name_sharers(edit_set['sharers']))}."
+        yield f"This also changes {_describe_sharers(edit_set['sharers'])}."
     if edit_set["caution"]:
         yield f"Take care, because {edit_set['caution']}."
+
+
+def _describe_sharers(sharers: Sequence[SharerJson]) -> str:
+    """Name the workloads or, if they are many, count them and name some, from production."""
+    names = dict.fromkeys(sharer["name"] for sharer in sharers)
+    if len(names) <= _MAX_SHARERS:
+        return join_with_and(_name_sharers(sharers))
+    ordered = sorted(sharers, key=lambda sharer: rank_environment(sharer["cluster"] or ""))
+    examples = list(dict.fromkeys(sharer["name"] for sharer in ordered))[:_EXAMPLE_SHARERS]
+    named = _name_sharers([sharer for sharer in ordered if sharer["name"] in examples])
+    return f"{len(names)} other workloads, such as {join_with_and(named)}"
 
 
 def _name_sharers(sharers: Sequence[SharerJson]) -> Iterator[str]:
     """Yield phrases such as `Job shop/migrate in dev and prod`."""
     by_places: dict[str, list[str]] = {}
     for name, own in group_by(sharers, lambda sharer: sharer["name"]).items():
-        clusters = [sharer["cluster"] or "" for sharer in own]
-        places = join_with_and(filter(None, map(get_shown_name, dict.fromkeys(clusters))))
+        clusters = dict.fromkeys(sharer["cluster"] or "" for sharer in own)
+        named = sorted(filter(get_shown_name, clusters), key=rank_environment)
+        places = join_truncated(map(describe_place, named))
         by_places.setdefault(places, []).append(name)
     for places, names in by_places.items():
         yield f"{join_with_and(names)} in {places}" if places else join_with_and(names)

@@ -19,6 +19,7 @@ GIT = "git 2.56.*"
 WORKFLOW_LINTERS = ("actionlint ==1.7.12", "shellcheck")
 ACT = "act ==0.2.87"
 GITEA = "gitea ==1.25.5"
+GECKODRIVER = "geckodriver ==0.37.1"
 OLDEST_PYTHON = "python 3.11.*"
 NEWEST_PYTHON = "python 3.15.*"
 CONTROL_PLANE = ("kubernetes-server ==1.34.3", "etcd")
@@ -283,6 +284,8 @@ def _install_tools(session: nox.Session) -> dict[str, str]:
         env["QOSLINT_SARIF_MULTITOOL"] = str(multitool)
         env["QOSLINT_TEST_ACT"] = str(_install_conda(session, "act", ACT) / "act")
         env["QOSLINT_TEST_GITEA"] = str(_install_conda(session, "gitea", GITEA) / "gitea")
+        driver = _install_conda(session, "geckodriver", GECKODRIVER) / "geckodriver"
+        env["QOSLINT_TEST_GECKODRIVER"] = str(driver)
         env["QOSLINT_TEST_CONTROL_PLANE"] = str(
             _install_conda(session, "control-plane", *CONTROL_PLANE)
         )

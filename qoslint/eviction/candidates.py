@@ -20,6 +20,7 @@ from qoslint.core.measurements import UsageResource
 from qoslint.eviction.population import Population
 from qoslint.eviction.usage import (
     CandidateSet,
+    EvictionCandidate,
     UsageRange,
     build_candidate,
     compute_pressure,
@@ -30,6 +31,8 @@ from qoslint.k8s.eviction.pod_stats import has_partial_disk_usage
 from qoslint.k8s.kubelet.thresholds import Signal, StarvedResource, signal_to_resource
 from qoslint.usage.measurements import ClusterMeasurements
 
+MIN_PLAUSIBLE_REQUEST = 2**20
+"""In bytes. A pod with a smaller memory request exceeds it, like one without a request."""
 _RESOURCES = {
     StarvedResource.MEMORY: UsageResource.MEMORY,
     StarvedResource.EPHEMERAL_STORAGE: UsageResource.EPHEMERAL_STORAGE,
@@ -78,7 +81,7 @@ def build_candidate_set(
             written = candidate
             if member.evaluated.scaled:
                 written = build_candidate(member.pod, usage, signal, kubelet.features)
-            baselines += get_usages_at_requests([written], signal)
+            baselines.append(_assume_usage(written, signal))
         if index in leaking:
             usage = UsageRange(usage.lo, allowed.hi)
         candidates.append(candidate._replace(usage=usage, has_stats=is_running))
@@ -90,6 +93,14 @@ def build_candidate_set(
         max_usages=tuple(allowed.hi for allowed in allowed_ranges),
         measured=frozenset(measured_pods),
     )
+
+
+def _assume_usage(candidate: EvictionCandidate, signal: Signal) -> int:
+    """Return the request, or a byte more if no container is that small, as with `1500m`."""
+    [usage] = get_usages_at_requests([candidate], signal)
+    if signal is Signal.MEMORY and candidate.request.nanos and usage < MIN_PLAUSIBLE_REQUEST:
+        return min(usage + 1, candidate.usage.hi)
+    return usage
 
 
 def find_filling_pods(candidate_set: CandidateSet, kubelet: Kubelet, signal: Signal) -> set[int]:

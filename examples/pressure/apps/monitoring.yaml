@@ -11,7 +11,7 @@ spec:
         - name: metrics-agent
           image: registry.example/metrics-agent:1
           resources:
-            requests: {cpu: 100m, memory: 512Mi}
+            requests: {cpu: 100m, memory: 448Mi}
 ---
 apiVersion: apps/v1
 kind: DaemonSet

@@ -17,7 +17,7 @@ from qoslint.cluster.admission.wording import format_size
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.measurements import UsageResource
 from qoslint.core.text import format_count
-from qoslint.eviction.candidates import build_candidate_set
+from qoslint.eviction.candidates import MIN_PLAUSIBLE_REQUEST, build_candidate_set
 from qoslint.eviction.container_usage import distribute_memory, weigh_containers
 from qoslint.eviction.observed_pods import find_node_sample, list_seen_running, observe_population
 from qoslint.eviction.population import (
@@ -34,8 +34,6 @@ from qoslint.k8s.api.quantity import NANOS_PER_UNIT
 from qoslint.k8s.kubelet.thresholds import MEMORY_SIGNALS, Signal, get_threshold_quantity
 from qoslint.usage.measurements import ClusterMeasurements
 
-_MIN_PLAUSIBLE_REQUEST = 2**20
-"""A request of fewer bytes has a wrong unit, as in `1500m`, and says nothing about the usage."""
 _NANOS_PER_MILLI = NANOS_PER_UNIT // 1000
 
 
@@ -164,7 +162,7 @@ def serialize_node(
         "allocatable": _convert_to_millis(get_allocatable(kubelet)),
         "maxAllocatable": _convert_to_millis(kubelet.max_allocatable),
         "daemons": machine.daemons[0].memory.start,
-        "minPlausibleRequest": _MIN_PLAUSIBLE_REQUEST,
+        "minPlausibleRequest": MIN_PLAUSIBLE_REQUEST,
         "unrequestedUsage": assumed,
         "thresholds": list(_serialize_thresholds(kubelet)),
         "members": list(_serialize_members(population, candidates, selected, measured, indexes)),
@@ -188,7 +186,7 @@ def _find_unrequested(candidates: CandidateSet) -> set[int]:
     return {
         index
         for index, usage in enumerate(candidates.baseline)
-        if index not in candidates.measured and usage < _MIN_PLAUSIBLE_REQUEST
+        if index not in candidates.measured and usage < MIN_PLAUSIBLE_REQUEST
     }
 
 

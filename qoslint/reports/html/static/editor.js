@@ -1,7 +1,7 @@
 /** The form that edits a pod's usage, priority, resources and containers. */
 
 import { html } from "lit-html";
-import { applyEdits, getScope } from "qoslint/edits";
+import { applyEdits, getScope, NO_CLASS } from "qoslint/edits";
 import { computeQos, RESOURCES } from "qoslint/kubelet";
 import {
   formatFieldKey,
@@ -60,10 +60,10 @@ function renderPriority(workload, pod) {
     ([name, value]) => name === pod.priorityClass && value === pod.priority,
   );
   const text = state.get(key);
-  const isClassName = classes.some(([name]) => name && name === text);
+  const isClassName = classes.some(([name]) => (name || NO_CLASS) === text);
   const options = classes.map(
     (item) =>
-      html`<option value=${item[0] || item[1]} .selected=${item === chosen}>${item[0] || "(none)"}: ${item[1]}</option>`,
+      html`<option value=${item[0] || NO_CLASS} .selected=${item === chosen}>${item[0] || NO_CLASS}: ${item[1]}</option>`,
   );
   return html`<fieldset>
     <label>PriorityClass

@@ -11,6 +11,7 @@ import { ADDED_SIDECAR, formatFieldKey, formatSettingKey, LISTS, listBlocks } fr
 import { data, state } from "qoslint/state";
 import { formatBlock, joinWithAnd } from "qoslint/widgets";
 
+export const NO_CLASS = "(none)";
 const EXAMPLES = { cpu: "500m or 2", memory: "512Mi or 1Gi" };
 
 /**
@@ -137,14 +138,14 @@ function checkPodLevel({ pod, errors, assignments }, podLevel) {
 }
 
 /**
- * The state has the name of a class, or a number.
+ * The state has the name of a class, `NO_CLASS`, or a number.
  * @type {(edit: Edit, workload: Workload) => void}
  */
 function editPriority({ pod, errors, assignments, obstacles }, workload) {
   const text = state.get(formatSettingKey("priority", workload));
   if (text === undefined || text === String(pod.priority)) return;
   const classes = getScope(workload).priorityClasses;
-  const named = classes.find(([name]) => name && name === text);
+  const named = classes.find(([name]) => (name || NO_CLASS) === text);
   const priority = named?.[1] ?? Number(text);
   if (!named && !(/^-?\d+$/.test(text) && priority >= -(2 ** 31) && priority < 2 ** 31)) {
     errors.push(`"${text}" is neither a PriorityClass nor an integer of at most 32 bits.`);

@@ -6,7 +6,7 @@ import { sumUsage } from "qoslint/kernel";
 import { computeQos } from "qoslint/kubelet";
 import { formatDaemonsKey, formatSelectionKey } from "qoslint/links";
 import { renderOomOrder, renderRanking } from "qoslint/orders";
-import { renderOutcome } from "qoslint/outcome";
+import { describeOverflow, renderOutcome } from "qoslint/outcome";
 import { renderNodeRoom } from "qoslint/room";
 import { buildScenario, sumRequests } from "qoslint/scenario";
 import { bind, data, getNode, listNodes, reset, state, update } from "qoslint/state";
@@ -16,6 +16,7 @@ import {
   formatCount,
   formatNode,
   paginate,
+  renderName,
   renderOversized,
   renderSegment,
   renderSlider,
@@ -112,14 +113,19 @@ function renderMemoryBar(scenario) {
       <span><i class="over"></i>Over request</span>
       <span><i class="threshold"></i>${threshold > scale ? "No eviction threshold" : `Eviction above ${formatBytes(threshold)}`}</span>
     </p>
-    <p id="requests">Memory requests:
-      <b>${formatAmount("memory", sumRequests(onNode, "memory"))}</b>
-      of ${formatAmount("memory", node.allocatable.memory)} allocatable
-    </p>`;
+    <p id="requests">${renderRequests(scenario)}</p>`;
 }
 
 /** @param {Scenario} scenario */
-function renderMembers({ node, members }) {
+function renderRequests({ node, onNode }) {
+  return html`Memory requests: <b>${formatAmount("memory", sumRequests(onNode, "memory"))}</b>
+    of ${formatAmount("memory", node.allocatable.memory)} allocatable`;
+}
+
+/** @param {Scenario} scenario */
+function renderMembers(scenario) {
+  const { node, members, onNode } = scenario;
+  const overflow = describeOverflow(scenario);
   const filter = state.get("filter") ?? "";
   const matches = members
     .filter(({ name }) => name.toLowerCase().includes(filter.trim().toLowerCase()))
@@ -128,7 +134,8 @@ function renderMembers({ node, members }) {
   const { visible, more } = paginate("members", matches, MEMBERS_PAGE_SIZE);
   const boxes = visible.map(
     ({ key, name, isOn }) => html`<label class="check">
-      <input type="checkbox" .checked=${isOn} @change=${bind(formatSelectionKey(node, key))}>${name}
+      <input type="checkbox" .checked=${isOn} @change=${bind(formatSelectionKey(node, key))}>
+      <span>${renderName(name)}</span>
     </label>`,
   );
   /** @param {boolean} isOn */
@@ -142,11 +149,12 @@ function renderMembers({ node, members }) {
   const hasNoMatch = members.length > 0 && !matches.length;
   return html`<section id="members">
     <div class="toolbar">
-      <h2>Pods on this node: ${members.filter(({ isOn }) => isOn).length} of ${members.length}</h2>
+      <h2>Pods on this node: ${onNode.length} of ${members.length}</h2>
       <input type="search" aria-label="Filter pods" placeholder="Filter" .value=${filter} @input=${bind("filter")}>
       <button @click=${() => selectMatches(true)}>Select all</button>
       <button @click=${() => selectMatches(false)}>Select none</button>
     </div>
+    <p id="total" class="notice ${overflow ? "error" : ""}">${overflow || renderRequests(scenario)}</p>
     <div class="checks">${boxes}</div>${more}
     ${hasNoMatch ? html`<p>No pod matches the filter.</p>` : ""}
     <p class="muted">${node.assumptions.join(" ")}</p>

@@ -26,6 +26,15 @@ export function distributeMemory(total, parts) {
 }
 
 /**
+ * Return whether the pods fill their cgroup, while the node still has memory.
+ * @type {(pods: RunningPod[], node: NodeProfile, daemons: number) => boolean}
+ */
+export function isCgroupFull(pods, node, daemons) {
+  const used = sumUsage(pods);
+  return used + daemons <= node.capacity && used > node.maxUsage;
+}
+
+/**
  * Sort the containers by `oom_badness`, highest first. Each is assumed to be one process.
  * @template {RunningPod} T
  * @param {T[]} pods
@@ -33,9 +42,8 @@ export function distributeMemory(total, parts) {
  * @param {number} daemons
  */
 export function rankForOomKill(pods, node, daemons) {
-  const used = sumUsage(pods);
-  const isCgroupFull = used + daemons <= node.capacity && used > node.maxUsage;
-  const thousandth = Math.floor((isCgroupFull ? node.maxUsage : node.capacity) / PAGE_SIZE / 1000);
+  const total = isCgroupFull(pods, node, daemons) ? node.maxUsage : node.capacity;
+  const thousandth = Math.floor(total / PAGE_SIZE / 1000);
   const rows = pods.flatMap((entry) =>
     entry.containers.map((container) => {
       const badness = Math.floor(container.usage / PAGE_SIZE) + container.score * thousandth;

@@ -45,6 +45,7 @@ function renderPage() {
 function openLink() {
   loadState();
   renderPage();
+  document.getElementById("derivation")?.scrollIntoView({ block: "center" });
 }
 
 addEventListener("statechange", renderPage);

@@ -1,6 +1,7 @@
 /** The tables of the kubelet's eviction order and the kernel's OOM order. */
 
 import { html } from "lit-html";
+import { isCgroupFull } from "qoslint/kernel";
 import { computeQos, findDecidingKey, isCritical } from "qoslint/kubelet";
 import { formatBytes, paginate, renderBadge, renderPodLink } from "qoslint/widgets";
 
@@ -31,7 +32,7 @@ export function renderRanking(scenario) {
         ${renderPodLink(row)} ${renderBadge(computeQos(row.pod))}
         ${row.isEdited ? renderBadge("edited") : ""}
         ${row.overLimit.length ? html`<span class="badge killed">OOM-killed</span>` : ""}
-        ${evicted.includes(row) ? renderBadge("evicted") : ""}
+        ${evicted.includes(row) && !scenario.isOomFirst ? renderBadge("evicted") : ""}
         <small>${row.fillsNode ? "" : `${formatBytes(row.usage)} used, `}${formatBytes(row.request)} requested</small>
         <small>${isCritical(row.pod) ? "Critical: never evicted" : ""}</small>
       </td>
@@ -77,7 +78,10 @@ const describeUsage = ({ fillsNode }, { limit, usage }) =>
   fillsNode && limit === Infinity ? "no limit" : `${formatBytes(usage)} used`;
 
 /** @param {Scenario} scenario */
-export function renderOomOrder({ oomOrder, current }) {
+export function renderOomOrder({ node, onNode, daemons, oomOrder, current }) {
+  const [full, other] = isCgroupFull(onNode, node, daemons)
+    ? ["kubepods cgroup", "node"]
+    : ["node", "kubepods cgroup"];
   const { visible, more } = paginate("oom", oomOrder, PAGE_SIZE);
   const rows = visible.map(
     ({ entry, container }, i) => html`<tr class=${entry.key === current.key ? "selected" : ""}>
@@ -89,7 +93,8 @@ export function renderOomOrder({ oomOrder, current }) {
   return html`<section id="oom">
     <h2>Kernel OOM order</h2>
     <p class="muted">
-      Sorted by each container's memory plus its oom_score_adj, which counts in thousandths of the node.
+      Sorted by each container's memory plus its oom_score_adj, which counts in thousandths of the ${full}.
+      This is the order if the ${full} runs out of memory. It can differ if the ${other} does first.
     </p>
     <table>
       <thead><tr><th>#</th><th>Container</th><th>oom_score_adj</th></tr></thead>

@@ -2,7 +2,13 @@
 
 import { html } from "lit-html";
 import { findExcesses, findOversize } from "qoslint/scenario";
-import { formatAmount, formatBytes, formatCount, joinWithAnd } from "qoslint/widgets";
+import {
+  formatAmount,
+  formatBytes,
+  formatCount,
+  joinWithAnd,
+  renderPodLink,
+} from "qoslint/widgets";
 
 /** @import { Scenario } from "qoslint/scenario" */
 
@@ -34,21 +40,38 @@ export function listPodProblems(pod, node) {
   });
 }
 
-/** @param {Scenario} scenario */
-function listProblems({ node, members, onNode }) {
-  const selected = members.filter(({ isOn }) => isOn);
-  const problems = selected.flatMap((pod) => listPodProblems(pod, node));
+/**
+ * Say that the chosen pods do not fit together, or return "".
+ * @param {Scenario} scenario
+ */
+export function describeOverflow({ node, onNode }) {
+  const excesses = findExcesses(onNode, node.allocatable);
+  return excesses.length
+    ? `These pods do not fit on one node: their ${describeExcesses(excesses)}.`
+    : "";
+}
+
+/**
+ * Each problem of a pod links to the pod, since one that is too large is in no order.
+ * @param {Scenario} scenario
+ */
+function listProblems(scenario) {
+  const { node, members } = scenario;
+  /** @type {unknown[]} */
+  const problems = [];
+  for (const pod of members.filter(({ isOn }) => isOn)) {
+    const link = renderPodLink(pod, "Edit this pod");
+    problems.push(...listPodProblems(pod, node).map((text) => html`${text} ${link}`));
+  }
   const rest = problems.splice(MAX_PROBLEMS);
   if (rest.length) problems.push(`Other pods have ${rest.length} more such problems.`);
-  const excesses = findExcesses(onNode, node.allocatable);
-  if (excesses.length) {
-    problems.push(`These pods do not fit on one node: their ${describeExcesses(excesses)}.`);
-  }
-  return problems;
+  const overflow = describeOverflow(scenario);
+  return overflow ? [...problems, overflow] : problems;
 }
 
 /** @param {Scenario} scenario */
-function describeEvictions({ node, isWorstCase, onNode, used, evicted, met, isResolved }) {
+function describeEvictions(scenario) {
+  const { node, isWorstCase, isOomFirst, onNode, used, evicted, met, isResolved } = scenario;
   const names = evicted.slice(0, MAX_NAMED_EVICTIONS).map(({ name }) => name);
   if (evicted.length > names.length) names.push(`${evicted.length - names.length} more`);
   const details = [];
@@ -65,11 +88,19 @@ function describeEvictions({ node, isWorstCase, onNode, used, evicted, met, isRe
     details.push(
       "The pods cannot all peak at once, so those that can fill the node tie: whichever grows most goes first.",
     );
-  } else if (used > node.capacity) {
+  }
+  const evictions = names.join(", then ");
+  if (isOomFirst) {
+    const [{ container, entry }] = scenario.oomOrder;
+    if (evictions) details.unshift(`If usage grows slowly, the kubelet evicts ${evictions}.`);
+    const headline = `Memory runs out, so the OOM killer acts first, and kills the container ${container.name} of ${entry.name}.`;
+    return { headline, details, isBad: true };
+  }
+  if (used > node.capacity) {
     details.push("If usage grows faster than the kubelet evicts, the OOM killer acts first.");
   }
   return {
-    headline: names.length ? `The kubelet evicts ${names.join(", then ")}.` : "No pod is evicted.",
+    headline: evictions ? `The kubelet evicts ${evictions}.` : "No pod is evicted.",
     details,
     isBad: met.length > 0,
   };

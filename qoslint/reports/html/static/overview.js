@@ -47,7 +47,8 @@ export function renderOverview() {
     ${renderFindings("errors", "error", errors, 3)}
     ${renderRoom(cluster)}
     ${workloads.length ? pods : empty}
-    ${renderUnchecked()}
+    ${renderCaveats("unchecked", "Not checked", data.unchecked, Infinity)}
+    ${renderCaveats("assumptions", "Assumptions", data.assumptions, 5)}
     ${renderFindings("findings", "other finding", others, 20)}`;
 }
 
@@ -110,7 +111,8 @@ function renderWorkloads(cluster) {
     const toggle = () => update({ sort: sort === i + 1 ? -sort : i + 1 });
     return html`<th aria-sort=${order}><button class="link" @click=${toggle}>${title}</button></th>`;
   });
-  const { visible, more } = paginate("workloads", matches, 25);
+  const opened = matches.findIndex((item) => formatWorkloadKey(item) === state.get("workload"));
+  const { visible, more } = paginate("workloads", matches, Math.max(25, opened + 1));
   return html`<section id="workloads">
     <div class="toolbar">
       <h2>All workloads</h2>
@@ -160,7 +162,7 @@ function renderWorkload(workload) {
     <td>${workload.namespace}</td>
     <td>${workload.kind}</td>
     <td>${workload.priority ?? "-"}</td>
-    <td>${workload.eviction ? renderGroupBadge(workload.eviction.group) : "-"}</td>
+    <td>${workload.eviction ? renderGroupBadge(workload.eviction) : "-"}</td>
   </tr>${isOpen ? derivation : ""}`;
 }
 
@@ -188,11 +190,14 @@ function renderBlock(block, workload) {
   </div>`;
 }
 
-function renderUnchecked() {
-  const items = data.unchecked.map((line) => html`<li>${renderProse(line)}</li>`);
-  return items.length
-    ? html`<section><h2>Not checked${hasClusters ? " (all clusters)" : ""}</h2><ul>${items}</ul></section>`
-    : "";
+/** @type {(id: string, title: string, lines: string[], pageSize: number) => unknown} */
+function renderCaveats(id, title, lines, pageSize) {
+  if (!lines.length) return "";
+  const { visible, more } = paginate(id, lines, pageSize);
+  return html`<section id=${id}>
+    <h2>${title}${hasClusters ? " (all clusters)" : ""}</h2>
+    <ul>${visible.map((line) => html`<li>${renderProse(line)}</li>`)}</ul>${more}
+  </section>`;
 }
 
 /**

@@ -19,7 +19,7 @@ import {
   formatWorkloadKey,
 } from "qoslint/links";
 import { data, state } from "qoslint/state";
-import { MIB } from "qoslint/widgets";
+import { formatWorkload, MIB } from "qoslint/widgets";
 
 /** @typedef {ReturnType<typeof buildScenario>} Scenario */
 
@@ -51,7 +51,7 @@ export const sumRequests = (pods, resource) =>
  * @param {Pod} pod
  * @param {NodeProfile} node
  * @param {boolean} isWorstCase
- * @param {number} unrequestedUsage The commands have one byte, but the page shows more.
+ * @param {number} unrequestedUsage The commands exceed the request by one byte, but the page shows more.
  * @returns {RunningPod}
  */
 export function runPod(member, pod, node, isWorstCase, unrequestedUsage = 1) {
@@ -65,7 +65,7 @@ export function runPod(member, pod, node, isWorstCase, unrequestedUsage = 1) {
   const measured = isWorstCase ? null : member.measured;
   const request = Number(computeEvictionRequest(pod, node) / 1000n);
   const assumed =
-    request < node.minPlausibleRequest ? Math.max(request, unrequestedUsage) : request;
+    request < node.minPlausibleRequest ? Math.max(request + 1, unrequestedUsage) : request;
   const demand = isWorstCase ? Infinity : (measured?.total ?? assumed);
   const usage = Math.min(demand, computeMaxUsage(pod, node), node.maxUsage);
   const parts = listRunningContainers(admitted, node).map((container, i) => ({
@@ -76,7 +76,7 @@ export function runPod(member, pod, node, isWorstCase, unrequestedUsage = 1) {
   return {
     ...member,
     key: formatPodKey(workload, member.replica),
-    name: `${workload.namespace}/${workload.name}${member.replica > 1 ? ` #${member.replica}` : ""}`,
+    name: `${formatWorkload(workload)}${member.replica > 1 ? ` #${member.replica}` : ""}`,
     pod: admitted,
     isEdited,
     requests,
@@ -170,6 +170,8 @@ export function buildScenario(node) {
   const daemons = Math.min(getBytes(formatDaemonsKey(node)) ?? node.daemons, node.capacity);
   const ranking = rankPods(members, node, daemons);
   const onNode = ranking.filter(({ isOn }) => isOn);
+  const used = sumUsage(onNode) + daemons;
+  const isOverfull = used > node.capacity || used - daemons > node.maxUsage;
   const current =
     members.find(({ key }) => key === state.get("pod")) ??
     members.find(({ isSelected }) => isSelected) ??
@@ -182,7 +184,9 @@ export function buildScenario(node) {
     ranking,
     onNode,
     oomOrder: rankForOomKill(onNode, node, daemons),
-    used: sumUsage(onNode) + daemons,
+    used,
+    /** Whether the kubelet has no time to evict, as in `simulate --scenario peak`. */
+    isOomFirst: isWorstCase && onNode.length > 0 && isOverfull,
     current,
     ...selectEvictions(onNode, node, daemons),
   };

@@ -97,6 +97,14 @@ function saveState(previous, inputKey) {
   continuedKey = inputKey;
 }
 
+/** Let the next change have its own history entry, as after a slider is released. */
+export function finishInput() {
+  if (!continuedKey) return;
+  clearTimeout(saveTimer);
+  history.replaceState(null, "", formatLink(state));
+  continuedKey = "";
+}
+
 /**
  * Return an event listener that stores the value of a form control.
  * @param {string} key

@@ -160,6 +160,7 @@ interface ReportData {
   room: Budget[];
   findings: Finding[];
   unchecked: string[];
+  assumptions: string[];
 }
 
 // What the page computes from that data. Memory is in bytes.

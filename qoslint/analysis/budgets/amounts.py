@@ -2,6 +2,11 @@
 
 from __future__ import annotations
 
+import math
+from collections.abc import Callable
+from fractions import Fraction
+
+from qoslint.k8s.api.pod import CPU
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, Quantity, QuantityFormat, quantity_from_nanos
 
 _MEBIBYTE = 2**20 * NANOS_PER_UNIT
@@ -9,6 +14,10 @@ _MEGABYTE = 10**6 * NANOS_PER_UNIT
 _KILOBYTES = (2**10 * NANOS_PER_UNIT, 10**3 * NANOS_PER_UNIT)
 _MAX_EXACT = 100 * _MEBIBYTE
 """Up to this size, an amount in Ki or k is short enough to read."""
+_GIBIBYTE = 2**30 * NANOS_PER_UNIT
+_MIN_ROUNDED = 10
+"""The number of Gi or CPUs from which a sum is rounded."""
+_MAX_EXACT_DIGITS = 3
 
 
 def format_exact(nanos: int, key: str) -> str:
@@ -23,6 +32,45 @@ def format_exact(nanos: int, key: str) -> str:
 
 
 def format_total(nanos: int, key: str) -> str:
+    """Return a sum that is needed. A large one is rounded up, as in `146.8Gi` or `24.3` CPUs."""
+    return _format_rounded(nanos, key, math.ceil)
+
+
+def format_room(nanos: int, key: str) -> str:
+    """Return a sum that is available. A large one is rounded down."""
+    return _format_rounded(nanos, key, math.floor)
+
+
+def is_large_total(nanos: int, key: str) -> bool:
+    """Return whether a sum is shown in Gi or in CPUs, with one decimal."""
+    return _find_large_unit(nanos, key) is not None
+
+
+def is_lost_in_rounding(first: int, second: int, key: str) -> bool:
+    """Return whether two sums are so close that their rounded figures may misstate their order."""
+    unit = _find_large_unit(first, key) or _find_large_unit(second, key)
+    return unit is not None and 10 * abs(first - second) < 2 * unit
+
+
+def _find_large_unit(nanos: int, key: str) -> int | None:
+    """Return the unit in which a sum gets one decimal. `20G` is short enough as it is."""
+    if _is_in_bytes(key):
+        is_short = sum(map(str.isdigit, format_exact(nanos, key))) <= _MAX_EXACT_DIGITS
+        return _GIBIBYTE if nanos >= _MIN_ROUNDED * _GIBIBYTE and not is_short else None
+    is_cpu = key.rpartition(".")[2] == CPU
+    return NANOS_PER_UNIT if is_cpu and nanos >= _MIN_ROUNDED * NANOS_PER_UNIT else None
+
+
+def _format_rounded(nanos: int, key: str, round_tenths: Callable[[Fraction], int]) -> str:
+    unit = _find_large_unit(nanos, key)
+    if unit is None:
+        return format_amount(nanos, key)
+    whole, tenths = divmod(round_tenths(Fraction(10 * nanos, unit)), 10)
+    number = f"{whole}.{tenths}" if tenths else str(whole)
+    return f"{number}Gi" if unit == _GIBIBYTE else number
+
+
+def format_amount(nanos: int, key: str) -> str:
     """Return a readable amount. Bytes that mix units such as G and Gi are rounded up to Mi."""
     units = (_MEBIBYTE, _MEGABYTE, *_KILOBYTES) if nanos <= _MAX_EXACT else (_MEBIBYTE, _MEGABYTE)
     is_round = nanos < _MEBIBYTE or any(nanos % unit == 0 for unit in units)
@@ -36,7 +84,7 @@ def format_limit(limit: Quantity, key: str) -> str:
 
     A fraction of a byte is rounded, since `1.2Gi` would read `1288490188800m`.
     """
-    return limit.canonical() if limit.is_whole else format_total(limit.nanos, key)
+    return limit.canonical() if limit.is_whole else format_amount(limit.nanos, key)
 
 
 def _is_in_bytes(key: str) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 from operator import attrgetter
 
-from qoslint.analysis.budgets.amounts import format_total
+from qoslint.analysis.budgets.amounts import format_amount, format_room, format_total
 from qoslint.analysis.budgets.node_keys import SLOTS, NodeKey
 from qoslint.analysis.budgets.node_room import Blockage, Excess, compute_node_room
 from qoslint.analysis.budgets.node_shares import NodeShare, PlacedShare
@@ -173,7 +173,7 @@ def describe_excess(load: NodeLoad, owner: str = "") -> str:
     if share:
         subject = f"{share.label} has {format_count(pods, 'pod')}"
     else:
-        amount = f"at least {format_total(size, key)} of {format_resource_name(key)}"
+        amount = f"at least {format_amount(size, key)} of {format_resource_name(key)}"
         subject = f"{pods} of them request {amount} each" if pods > 1 else f"one requests {amount}"
     return f"{subject}, and {nodes} {hold} at most {format_count(slots, 'such pod')}"
 
@@ -181,8 +181,8 @@ def describe_excess(load: NodeLoad, owner: str = "") -> str:
 def _describe_limit(load: NodeLoad, key: NodeKey) -> str:
     """Return the amount that the views show, and that of the largest machines if it differs."""
     shown, most = (load.on_machines(is_largest=i).budget.limits[key].nanos for i in (False, True))
-    text = format_total(shown, key)
-    return text if shown == most else f"{text} ({format_total(most, key)} on the largest machines)"
+    text = format_room(shown, key)
+    return text if shown == most else f"{text} ({format_room(most, key)} on the largest machines)"
 
 
 def _choose_owner(load: NodeLoad) -> str:
@@ -197,7 +197,7 @@ def _suggest_less(key: NodeKey, users: Sequence[PlacedShare]) -> str:
         pods = join_truncated([f"{share.count} for {share.label}" for share in users])
         return f"Reduce the number of pods: {pods}."
     sizes = [
-        f"{share.count} x {format_total(share.compute_usage(key, 1), key)} for {share.label}"
+        f"{share.count} x {format_amount(share.compute_usage(key, 1), key)} for {share.label}"
         for share in users
     ]
     return f"Reduce the replicas or the requests: {join_truncated(sizes)}."

@@ -16,7 +16,13 @@ from functools import cached_property
 from operator import attrgetter
 from typing import NamedTuple, Self
 
-from qoslint.analysis.budgets.amounts import format_limit, format_total
+from qoslint.analysis.budgets.amounts import (
+    format_amount,
+    format_limit,
+    format_room,
+    format_total,
+    is_lost_in_rounding,
+)
 from qoslint.analysis.budgets.loads import Demand, Load, Need, Share
 from qoslint.analysis.budgets.recorded import measure_recorded
 from qoslint.cluster.assembly.cluster import Cluster
@@ -45,9 +51,19 @@ class KeyBalance(NamedTuple):
     @property
     def limit_text(self) -> str:
         """The limit as a readable amount."""
-        if self.is_computed:
-            return format_total(self.limit.nanos, self.key)
-        return format_limit(self.limit, self.key)
+        if not self.is_computed:
+            return format_limit(self.limit, self.key)
+        return (format_amount if self._barely_fits else format_room)(self.limit.nanos, self.key)
+
+    @property
+    def total_text(self) -> str:
+        """The total as a readable amount."""
+        return (format_amount if self._barely_fits else format_total)(self.total, self.key)
+
+    @property
+    def _barely_fits(self) -> bool:
+        """Whether rounding may put a total that fits above its limit."""
+        return not self.is_exceeded and is_lost_in_rounding(self.total, self.limit.nanos, self.key)
 
     @property
     def needed(self) -> int:

@@ -4,7 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from qoslint.analysis.budgets.amounts import format_total
+from qoslint.analysis.budgets.amounts import (
+    format_amount,
+    format_room,
+    format_total,
+    is_lost_in_rounding,
+)
 from qoslint.analysis.budgets.room import KeyBalance
 from qoslint.reports.common.console import Cell, styled
 
@@ -19,7 +24,7 @@ LEGEND = (
 
 def describe_need(balance: KeyBalance) -> str:
     """Return the total and the limit, such as `5Gi of 8Gi`."""
-    needed = format_total(balance.total, balance.key) if balance.need else "an unknown part"
+    needed = balance.total_text if balance.need else "an unknown part"
     return f"{needed} of {balance.limit_text}"
 
 
@@ -27,7 +32,7 @@ def describe_room(balance: KeyBalance) -> str:
     """Return `at most 3Gi left`, `nothing left` or `1Gi over`."""
     if not balance.left:
         return "nothing left"
-    amount = format_total(abs(balance.left), balance.key)
+    amount = (format_total if balance.is_exceeded else format_room)(abs(balance.left), balance.key)
     if balance.recorded is not None:
         return f"about {amount} {'over' if balance.is_exceeded else 'left'}"
     return f"{amount} over" if balance.is_exceeded else f"at most {amount} left"
@@ -47,6 +52,8 @@ def describe_change(old: KeyBalance | None, new: KeyBalance | None) -> str:
         text = f"now {text}" if new.is_computed else f"the limit is new, {text}"
     elif describe_need(old) != text:
         text = f"{describe_need(old)} → {text}"
+    elif (old.total, old.limit.nanos) != (new.total, new.limit.nanos):  # Rounding hides it.
+        text = f"{_describe_exactly(old)} → {_describe_exactly(new)}"
     if not new.need:
         return text
     text += f", {describe_room(new)}"
@@ -54,16 +61,21 @@ def describe_change(old: KeyBalance | None, new: KeyBalance | None) -> str:
         text += f"; Git needs {format_total(new.needed, new.key)}"
     before, after = old.need.autoscalers if old and old.need else 0, new.need.autoscalers
     if old and before != after:
-        growth = f"{format_total(before, new.key)} → {format_total(after, new.key)}"
-        text += f"; autoscalers can add {growth}"
+        show = format_amount if is_lost_in_rounding(before, after, new.key) else format_total
+        text += f"; autoscalers can add {show(before, new.key)} → {show(after, new.key)}"
     return text
+
+
+def _describe_exactly(balance: KeyBalance) -> str:
+    total, limit = (format_amount(i, balance.key) for i in (balance.total, balance.limit.nanos))
+    return f"{total} of {limit if balance.is_computed else balance.limit_text}"
 
 
 def format_figures(balance: KeyBalance) -> Iterator[Cell]:
     """Yield the cells under `FIGURE_HEADERS`, for a key whose usage is known."""
     key, limit = balance.key, balance.limit
     percentage = f" ({100 * balance.total // limit.nanos}%)" if limit.nanos else ""
-    yield f"{format_total(balance.total, key)}{percentage}"
+    yield f"{balance.total_text}{percentage}"
     yield balance.limit_text
     if balance.is_exceeded:
         is_estimate = balance.needed <= limit.nanos
@@ -71,13 +83,14 @@ def format_figures(balance: KeyBalance) -> Iterator[Cell]:
             f"{format_total(-balance.left, key)} over", "warning" if is_estimate else "error"
         )
     else:
-        yield format_total(balance.left, key)
+        yield format_room(balance.left, key)
 
 
 def format_parts(balance: KeyBalance) -> tuple[str, str]:
     """Return the two parts of the total: what Git needs, and what a snapshot adds."""
     recorded = "-" if balance.recorded is None else format_total(balance.recorded, balance.key)
-    return format_total(balance.needed, balance.key), recorded
+    needed = format_total(balance.needed, balance.key) if balance.recorded else balance.total_text
+    return needed, recorded
 
 
 def format_extras(balance: KeyBalance) -> Iterator[Cell]:

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
-from qoslint.analysis.budgets.node_balances import NodeBalance, list_node_balances
+from qoslint.analysis.budgets.node_balances import (
+    NodeBalance,
+    balance_resources,
+    list_node_balances,
+)
 from qoslint.analysis.budgets.node_shares import Obstacle, find_obstacle
 from qoslint.analysis.budgets.nodes import NodeLoad
+from qoslint.analysis.budgets.room import KeyBalance
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.core.results.findings import Basis
@@ -43,14 +48,23 @@ def _measure_use(balance: NodeBalance) -> float:
 
 
 def _describe_requests(balance: NodeBalance) -> str:
-    load = balance.load
-    nodes = format_count(load.size, "node")
-    if load.size > balance.today.size:
-        nodes = f"the maximum of {nodes}"
-    if len(load.pools) > 1:
-        nodes += f" of {join_truncated(load.pools, limit=2)}"
+    """Give the share of today's nodes first. Only the maximum decides whether the pods fit."""
+    load, today = balance.load, balance.today
+    pools = f" of {join_truncated(load.pools, limit=2)}" if len(load.pools) > 1 else ""
+    nodes, shares = format_count(load.size, "node"), _describe_shares(balance.keys)
+    if load.size == today.size:
+        return f"Requested on {nodes}{pools}: at least {shares}."
+    if not today.size:
+        return f"Requested on the maximum of {nodes}{pools}: at least {shares}."
+    return (
+        f"Requested on today's {format_count(today.size, 'node')}{pools}: at least "
+        f"{_describe_shares(balance_resources(today))} ({shares} on at most {load.size})."
+    )
+
+
+def _describe_shares(keys: Mapping[str, KeyBalance]) -> str:
     parts = []
-    for item in (balance.keys[key] for key in (MEMORY, CPU) if key in balance.keys):
+    for item in (keys[key] for key in (MEMORY, CPU) if key in keys):
         if item.limit.nanos:
             parts.append(f"{int(100 * item.fullness)}% of {format_resource_name(item.key)}")
-    return f"Requested on {nodes}: at least {join_with_and(parts)}."
+    return join_with_and(parts)

@@ -21,7 +21,7 @@ from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import Basis, FieldRef, Location
 from qoslint.core.text import format_count
-from qoslint.k8s.api.pod import MEMORY
+from qoslint.k8s.api.pod import CPU, MEMORY
 from qoslint.k8s.kubelet.allocatable import PODS
 from qoslint.reports.common.budgets import serialize_key, serialize_records, serialize_user
 from qoslint.reports.common.documents import (
@@ -249,7 +249,7 @@ def describe_node_loss(balance: NodeBalance) -> str:
     if not load.size:
         return "the pods cannot run, because no node is left."
     fullest = max(balance_resources(load).values(), key=lambda item: item.fullness)
-    unit = PODS if fullest.key == PODS else f"of {format_resource_name(fullest.key)}"
+    unit = {PODS: PODS, CPU: "CPUs"}.get(fullest.key, f"of {format_resource_name(fullest.key)}")
     figures = f"{describe_need(fullest)} {unit}"
     excess = balance.excess_after_node_loss
     if excess is None:

@@ -15,7 +15,7 @@ from qoslint.cluster.nodes.live_nodes import POOL_LABELS
 from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import Basis
 from qoslint.core.style import Style
-from qoslint.core.text import format_count, join_truncated
+from qoslint.core.text import format_count, join_truncated, join_with_or
 from qoslint.reports.common.budgets import NO_ROOM, OMISSION_LABELS, describe_records
 from qoslint.reports.common.console import Block, join, render, styled
 from qoslint.reports.common.nodes import describe_size
@@ -42,19 +42,43 @@ def render_room(found: FoundNodes, style: Style) -> str:
         heading = join(title, _name_clusters([item.cluster for item in alike]))
         sections.append(render([heading, "", reason], style))
 
-    first = {item.cluster: item for item in reversed(found.balances)}
+    empty = [item for item in found.balances if _is_empty(item, found.balances)]
+    shown = [item for item in found.balances if item not in empty]
+    first = {item.cluster: item for item in reversed(shown)}
 
     def identify(balance: NodeBalance) -> tuple[str, str, bool, str]:
         body = render(_build_body(balance, first[balance.cluster], style), style)
         return balance.label, describe_nodes(balance), balance.cluster.variant is None, body
 
-    for (label, nodes, _, body), group in group_by(found.balances, identify).items():
+    for (label, nodes, _, body), group in group_by(shown, identify).items():
         place = append_location(_name_clusters([i.cluster for i in group]), found.locate(group[0]))
         heading = join(styled(label, "strong"), f"{place}: {nodes}")
         sections.append(render([heading, ""], style) + body)
-    if found.balances:
+    if empty:
+        sections.append(render(_describe_empty(empty), style))
+    if shown:
         sections.append(render([_LEGEND], style))
     return "\n".join(sections)
+
+
+def _is_empty(balance: NodeBalance, balances: Sequence[NodeBalance]) -> bool:
+    """Return whether it has no pod, and another section says what is not counted."""
+    others = (item for item in balances if item.cluster is balance.cluster and _has_pods(item))
+    has_own_omissions = balance.omissions != balance.common_omissions
+    return not (_has_pods(balance) or has_own_omissions) and any(others)
+
+
+def _has_pods(balance: NodeBalance) -> bool:
+    return any(share.max_count for share in (*balance.load.shares, *balance.total.shares))
+
+
+def _describe_empty(balances: Sequence[NodeBalance]) -> Iterator[str]:
+    by_names: dict[str, list[Cluster]] = {}
+    for cluster, own in group_by(balances, attrgetter("cluster")).items():
+        names = join_with_or(dict.fromkeys(name for item in own for name in item.load.pools))
+        by_names.setdefault(names, []).append(cluster)
+    for names, clusters in by_names.items():
+        yield f"No checked pod runs on {names}{_name_clusters(clusters)}."
 
 
 def _name_clusters(clusters: Sequence[Cluster]) -> str:

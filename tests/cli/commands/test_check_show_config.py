@@ -14,6 +14,7 @@ INHERITED_KEYS = (
     "kubernetes",
     "featureGates",
     "nodes",
+    "fixedNodes",
     "injectors",
     "mutators",
     "snapshot",
@@ -56,6 +57,7 @@ kinds: [{groups: [example.com], kinds: [Cache]}]
 helmVersion: 4.2.3
 snapshot: live.yaml
 ignoreFields: [Application.spec.future]
+fixedNodes: true
 """
 EXPECTED_OUTPUT = """\
 # Effective configuration. Paths are relative to ROOT. File: deploy/.qoslint.yaml.
@@ -82,6 +84,7 @@ clusters: # deploy/.qoslint.yaml:4
 kubeletConfig: deploy/k.yaml}] # deploy/.qoslint.yaml:3
     injectors: [istio] # deploy/.qoslint.yaml:9
     mutators: {} # default
+    fixedNodes: true # deploy/.qoslint.yaml:37
     snapshot: deploy/live.yaml # deploy/.qoslint.yaml:35
   - name: east # deploy/.qoslint.yaml:10
     paths: [deploy/clusters/east] # deploy/.qoslint.yaml:10
@@ -94,6 +97,7 @@ kubeletConfig: deploy/k.yaml}] # deploy/.qoslint.yaml:3
 kubeletConfig: deploy/k.yaml}] # deploy/.qoslint.yaml:3
     injectors: [] # default
     mutators: {} # default
+    fixedNodes: true # deploy/.qoslint.yaml:37
     snapshot: deploy/live.yaml # deploy/.qoslint.yaml:35
 charts: # deploy/.qoslint.yaml:13
   - path: deploy/web # deploy/.qoslint.yaml:14

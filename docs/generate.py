@@ -31,7 +31,7 @@ from qoslint.config.rule_pages import RulePage
 from qoslint.config.rules import load_pages
 from qoslint.core.text import join_with_and
 from qoslint.project.plugin_loader import load_builtin_plugins
-from qoslint.reports.rules.text import format_rule_markdown
+from qoslint.reports.rules.text import add_marker_legend, format_rule_markdown
 
 ROOT = Path(__file__).resolve().parents[1]
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
@@ -191,14 +191,12 @@ def _format_rule_page(rule: RulePage) -> str:
     }[rule.preset]
     title, text = format_rule_markdown(rule).removeprefix("# ").split("\n", 1)
     text = text.replace("](../docs/", "](../")  # On the site, rules/ is inside docs/.
-    examples = "\n## Examples\n\n"
-    legend = f"`# ~ {rule.code}` marks the reported line.\n\n"
     lines = [
         f"# {rule.code}: {title}\n",
         f"{_escape(rule.summary)}\n",
         "| Code | Name | Severity | On by default |\n| --- | --- | --- | --- |",
         f"| {rule.code} | `{rule.name}` | {rule.severity} | {enabled} |",
-        text.replace(examples, examples + legend, 1),
+        add_marker_legend(rule.code, text),
     ]
     if rule.cites:
         lines += ["## Sources\n", *(f"- {_escape(cite)}" for cite in rule.cites)]

@@ -19,13 +19,13 @@ from qoslint.source.document import parse_valid_documents
 from tests.builders import build_object
 from tests.conftest import BUILTIN_PLUGINS
 from tests.project.builders import format_snapshot, tagged_deployment
-from tests.rule_pages import PAGES
+from tests.rule_pages import PAGES, list_examples
 
 EXAMPLES = [
     pytest.param(page, example, id=f"{page.code} {example.title}")
     for page in PAGES
     if RuleTrait.IGNORES_IMAGES in page.traits
-    for example in page.parse_examples()
+    for example in list_examples(page)
 ]
 OLD = "v1"
 # A heap flag, and the word `jdk` in a tag, are what a rule is most likely to read in such a field.

@@ -10,7 +10,7 @@ from qoslint.core.package_data import find_data_dir
 from qoslint.plugin.hooks import hookimpl
 from qoslint.reports.check.registry import FORMATS
 
-# SARIF embeds each rule's page, so the link goes to the Kubernetes concept behind its family.
+# SARIF embeds the short page, so the link goes to the Kubernetes concept behind its family.
 _DOCS = "https://kubernetes.io/docs"
 _HELP_URLS = {
     "QOS1": f"{_DOCS}/concepts/workloads/pods/pod-qos/",

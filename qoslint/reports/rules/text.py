@@ -7,16 +7,18 @@ from typing import Annotated, Final, Literal, NotRequired, TypedDict
 
 from rich.markdown import Markdown
 
-from qoslint.config.rule_pages import RulePage
+from qoslint.config.rule_pages import RulePage, split_details
 from qoslint.core.escaping import escape_hidden_multiline
 from qoslint.core.style import Style
 from qoslint.reports.common.console import Block, Cell, Column, Role, Table, join, render, styled
 from qoslint.reports.common.documents import Choices
+from qoslint.reports.common.links import resolve_links
 
 SCHEMA_VERSION: Final = 1
 """Incremented on incompatible changes."""
 
-_EXAMPLES_HEADING = "\n## Examples\n\n"
+_EXAMPLES_HEADING = re.compile(r"\n## Examples?\n\n")
+_WEB_LINK = re.compile(r"\[(?P<label>[^\[\]]+)\]\((?P<url>https://[^()\s]+)\)")
 _TITLE = re.compile(r"\A\s*# .*")
 _HEADING = re.compile(r"(?m)^#+ (.*)")
 _CODE_BLOCK = re.compile(r"(?ms)^```(.*?)^```$")
@@ -55,10 +57,8 @@ def build_rules_document(pages: Iterable[RulePage]) -> RulesDocument:
 
 def build_rule_page_document(page: RulePage) -> RulesDocument:
     """Build a rule list with a single rule, including the text of its page."""
-    return {
-        "schemaVersion": SCHEMA_VERSION,
-        "rules": [{**_serialize_rule(page), "text": format_rule_markdown(page)}],
-    }
+    text = resolve_links(page.code, format_rule_markdown(page))
+    return {"schemaVersion": SCHEMA_VERSION, "rules": [{**_serialize_rule(page), "text": text}]}
 
 
 def format_rule_markdown(page: RulePage) -> str:
@@ -72,8 +72,15 @@ def format_rule_markdown(page: RulePage) -> str:
         values = ", ".join(f"`{choice}`" for choice in option.choices) or option.type
         default = "unset" if option.default is None else f"`{json.dumps(option.default)}`"
         section += f"- `{name}` ({values}): {option.description} Default: {default}.\n"
-    prose, heading, examples = page.text.partition(_EXAMPLES_HEADING)
-    return prose + section + heading + examples
+    heading = _EXAMPLES_HEADING.search(page.text)
+    offset = heading.start() if heading else len(page.text)
+    return page.text[:offset] + section + page.text[offset:]
+
+
+def add_marker_legend(code: str, text: str) -> str:
+    """Explain the markers of the examples, above the first example in the text of a page."""
+    legend = f"`# ~ {code}` marks the reported line.\n\n"
+    return _EXAMPLES_HEADING.sub(lambda heading: heading[0] + legend, text, count=1)
 
 
 def _serialize_rule(page: RulePage) -> RuleJson:
@@ -126,11 +133,29 @@ def render_rule_table(document: RulesDocument, style: Style) -> str:
 
 
 def render_rule_page(document: RulesDocument, style: Style) -> str:
-    """Render the page of the document's only rule."""
+    """Render the page of the document's only rule, with its details only if verbose."""
     (rule,) = document["rules"]
+    text = add_marker_legend(rule["code"], _TITLE.sub("", rule["text"]))
+    short, details = split_details(text)
     blocks: list[Block] = [_format_heading(rule), rule["summary"]]
-    legend = f"{_EXAMPLES_HEADING}`# ~ {rule['code']}` marks the reported line.\n\n"
-    text = _TITLE.sub("", rule["text"]).replace(_EXAMPLES_HEADING, legend, 1)
+    if details and style.verbosity <= 0:
+        blocks += [*_format_markdown(short), "", "Add -v for the details and more examples."]
+        return render(blocks, style)
+    blocks += _format_markdown(text)
+    if rule["cites"]:
+        blocks += ["", styled("Sources", "strong"), *(f"  - {cite}" for cite in rule["cites"])]
+    return render(blocks, style)
+
+
+def _format_markdown(text: str) -> list[Block]:
+    """Format prose and code, and list the links after them, where no line break cuts a URL."""
+    blocks: list[Block] = []
+    numbers: dict[str, int] = {}
+
+    def number_link(link: re.Match[str]) -> str:
+        number = numbers.setdefault(link["url"], len(numbers) + 1)
+        return f"{link['label']} [{number}]"
+
     # Code bypasses Markdown, which would wrap it and drop the file names.
     for index, part in enumerate(_CODE_BLOCK.split(escape_hidden_multiline(text))):
         if index % 2:
@@ -138,10 +163,11 @@ def render_rule_page(document: RulesDocument, style: Style) -> str:
             titles = [f"# {title}" for title in re.findall('title="([^"]*)"', info)]
             blocks += ["", *(join(f"    {line}", wrap=False) for line in (*titles, *lines))]
         elif part.strip():
-            blocks += ["", Markdown(_HEADING.sub(r"**\1**\n", part), hyperlinks=False)]
-    if rule["cites"]:
-        blocks += ["", styled("Sources", "strong"), *(f"  - {cite}" for cite in rule["cites"])]
-    return render(blocks, style)
+            prose = _WEB_LINK.sub(number_link, _HEADING.sub(r"**\1**\n", part))
+            blocks += ["", Markdown(prose, hyperlinks=False)]
+    if numbers:
+        blocks += ["", *(join(f"[{number}] {url}", wrap=False) for url, number in numbers.items())]
+    return blocks
 
 
 def _format_heading(rule: RuleJson) -> Cell:

@@ -9,9 +9,10 @@ import pytest
 from qoslint.api import Project
 from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
+from qoslint.config.rule_pages import read_page
 from qoslint.config.rules import load_pages
 from qoslint.core.schema import validate_json
-from qoslint.core.style import PLAIN_STYLE
+from qoslint.core.style import PLAIN_STYLE, Style
 from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.project.run_spec import RunSpec
 from qoslint.project.selection.types import Selection
@@ -205,7 +206,7 @@ def test_a_rule_page_is_readable_text(qoslint, tmp_path, name):
     assert result.stdout.startswith("QOS103 best-effort-pod: warning, preset default")
     assert "\nWhat it does\n" in result.stdout
     assert "\n    apiVersion: v1\n" in result.stdout
-    legend = "\nExamples\n\n# ~ QOS103 marks the reported line.\n\n"
+    legend = "\nExample\n\n# ~ QOS103 marks the reported line.\n\n"
     assert result.stdout.count(legend) == 1
     assert "```" not in result.stdout
     assert "\x1b[" not in result.stdout
@@ -216,11 +217,38 @@ def test_a_rule_page_is_readable_text(qoslint, tmp_path, name):
 @pytest.mark.parametrize(
     "page", list(load_pages(load_builtin_plugins().rule_packs)), ids=lambda page: page.code
 )
-def test_rule_page_is_printed_in_full(page):
+class TestRulePage:
+    def test_is_printed_in_full_if_verbose(self, page):
+        printed = render_rule_page(build_rule_page_document(page), Style(verbosity=1))
+        body = re.sub(r"\A# .*|```.*|\]\([^)]*\)", "", page.text)
+        words = Counter(re.findall("[A-Za-z]+", printed))
+        assert not Counter(re.findall("[A-Za-z]+", body)) - words
+        assert not re.search(r"\.\./docs/|\(QOS\d+-", printed)
 
-    printed = render_rule_page(build_rule_page_document(page), PLAIN_STYLE)
-    body = re.sub(r"\A# .*|```.*", "", page.text)
-    assert not Counter(re.findall("[A-Za-z]+", body)) - Counter(re.findall("[A-Za-z]+", printed))
+    def test_says_first_what_to_do(self, page):
+        style = Style(width=80, is_terminal=True)
+        lines = render_rule_page(build_rule_page_document(page), style).splitlines()
+        assert "How to fix" in lines[:30]
+        assert len(lines) <= 120
+        assert "Details" not in lines
+        assert lines[-1] == "Add -v for the details and more examples."
+
+
+def test_links_of_a_rule_page_lead_to_the_published_manual(qoslint):
+    printed = qoslint("explain", "QOS711").stdout
+    assert "fails [1]" in " ".join(printed.split())
+    assert re.search(r"\n\[1\] https://\S+/v[^/]+/docs/reference/verdicts.md#lost-s\w+\n", printed)
+
+
+def test_page_with_a_section_of_examples_has_no_hidden_details(tmp_path):
+    file = tmp_path / "ACME101-small.md"
+    front = "summary: Small.\nseverity: note\nconfidence: likely\nin: default\n"
+    example = "```yaml\nkind: Pod\n```\n"
+    body = f"## Details\n\n### Aside\n\n{example}\n## Examples\n\n### One\n\n{example}"
+    file.write_text(f"---\n{front}---\n# Small\n\n{body}")
+    page = read_page(file, "")
+    assert [example.title for example in page.parse_examples()] == ["One"]
+    assert "\nAside\n" in render_rule_page(build_rule_page_document(page), PLAIN_STYLE)
 
 
 def test_rules_table_lists_all_rules(qoslint, tmp_path):

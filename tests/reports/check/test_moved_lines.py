@@ -6,7 +6,7 @@ import pytest
 
 from qoslint.config.rule_pages import AFTER_DIR, BEFORE_DIR
 from tests.builders import deployment
-from tests.rule_pages import PAGES
+from tests.rule_pages import PAGES, list_examples
 from tests.scenarios.conftest import history  # noqa: F401
 
 pytestmark = pytest.mark.slow
@@ -57,7 +57,7 @@ def compare(history):  # noqa: F811
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.code)
 def test_examples_of_a_rule(compare, page):
     rules = []
-    for example in page.parse_examples():
+    for example in list_examples(page):
         if not any(example.parse_markers()):
             continue
         if example.is_change:

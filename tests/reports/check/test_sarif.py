@@ -7,9 +7,12 @@ from dataclasses import replace
 
 import pytest
 
+from qoslint.config.rules import RuleSettings
 from qoslint.core.results.findings import Finding, Location, Notice, RelatedLocation, Severity
 from qoslint.core.schema import validate_json
 from qoslint.core.span import Position, Span
+from qoslint.engine.registry import select_rules
+from qoslint.project.plugin_loader import load_builtin_plugins
 from qoslint.reports.check import sarif
 from qoslint.reports.check.findings import compute_line_hashes
 from qoslint.reports.check.registry import render_report
@@ -283,6 +286,17 @@ def test_help_contains_rule_page(log):
         "## What it does\n\nWhat `best-effort` says\\x07.\n\n## How to fix\n\nWhat it asks for."
     )
     assert rule["name"] == "BestEffort"
+
+
+def test_help_has_the_short_page_with_absolute_links(report, texts):
+    rules = select_rules(RuleSettings(), load_builtin_plugins().rule_packs)
+    (rule,) = (rule.describe() for rule in rules if rule.page.code == "QOS815")
+    log = json.loads(render_report("sarif", replace(report, rules=(rule,), findings=()), texts))
+    markdown = log["runs"][0]["tool"]["driver"]["rules"][0]["help"]["markdown"]
+    assert "## How to fix" in markdown
+    assert "## Details" not in markdown
+    assert "/docs/guides/nodes.md#" in markdown
+    assert "](../" not in markdown
 
 
 def test_long_rule_page_is_truncated_at_line_end(report, texts):

@@ -53,7 +53,7 @@ OBJECTS = st.fixed_dictionaries(
 def test_arbitrary_objects_assemble_into_clusters(objects):
     text = "".join(f"---\n{json.dumps(obj)}\n" for obj in objects)
     discovery = build_discovery(
-        [("a.yaml", parse_file_text("a.yaml", text, build_kind_filter(KINDS, ())))],
+        {"a.yaml": parse_file_text("a.yaml", text, build_kind_filter(KINDS, ()))},
         read_layout(RecordingTree(WorkTree(Path()), Recorder()), ()),
     )
     inventory = Inventory(discovery, KINDS, {"a.yaml": text}.get)

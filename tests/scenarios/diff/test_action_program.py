@@ -8,6 +8,7 @@ import pytest
 
 from qoslint.cli.action import Job, build_arguments, run_action
 from qoslint.core.errors import UsageError
+from qoslint.project.load import load_run
 from qoslint.project.revision_loader import RevisionLoader
 from qoslint.source.document import load_yaml
 from tests.builders import format_container, format_memory, format_workload
@@ -196,6 +197,21 @@ def test_summary_lists_only_the_gaps_of_the_change(create_job, history, capfd):
     assert "shop/web" not in result.summary + capfd.readouterr().out
     assert "-v" not in result.summary
     assert "shop/web" in Path(result.outputs["sarif-file"]).read_text("utf-8")
+
+
+def test_check_for_the_summary_tries_a_silent_host_again(create_job, history, monkeypatch):
+    history.commit({"web/release.yaml": REMOTE_RELEASE, "api/api.yaml": POD % "api"})
+    history.commit({"api/api.yaml": (POD % "api").replace("1Gi", "2Gi")})
+    hosts_at_start = []
+
+    def load_and_give_up(run_spec, shared):
+        hosts_at_start.append(set(shared.waiting.silent_hosts))
+        shared.waiting.silent_hosts.add("charts.example")
+        return load_run(run_spec, shared)
+
+    monkeypatch.setattr("qoslint.gate.check.load_run", load_and_give_up)
+    run(create_job(since="HEAD~1", fetch="false"))
+    assert hosts_at_start == [set(), set()]
 
 
 def test_move_ahead_is_annotated_commented_and_uploaded(create_job, history):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Callable, Iterable, Sequence
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
 
 from qoslint.source.files.paths import PathSet
 
@@ -48,17 +48,17 @@ def build_exclude_filter(
     """Return a predicate for excluded files. Requesting an excluded path overrides the patterns."""
     named = {path for path in requested if path not in ("", ".")}
 
-    def matches(path: str) -> bool:
-        return _compile_patterns(*patterns)(path)
+    get_matcher = cache(partial(_compile_patterns, *patterns))
 
     @cache
     def find_overrides() -> PathSet:
+        matches = get_matcher()
         return PathSet.from_paths(path for path in named if matches(path) or matches(f"{path}/"))
 
     def is_excluded(file: str) -> bool:
         if not patterns or file in named:
             return False
-        return matches(file) and not find_overrides().contains(file)
+        return get_matcher()(file) and not find_overrides().contains(file)
 
     return is_excluded
 

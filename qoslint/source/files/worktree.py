@@ -16,7 +16,7 @@ import stat
 from bisect import bisect_left
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence, Set
 from enum import StrEnum
-from functools import cache, cached_property
+from functools import cache, cached_property, lru_cache
 from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple, TypeVar
@@ -702,6 +702,7 @@ def _is_loop(target: str, links: Iterable[str]) -> bool:
     return any(link.startswith(_to_prefix(target)) for link in links)
 
 
+@lru_cache(maxsize=100_000)  # Both revisions of a comparison have nearly the same files.
 def _classify_file(path: str, size: int) -> ManifestFile | SkippedFile:
     names = path.split("/")
     name = names[-1]

@@ -60,6 +60,7 @@ def test_setting_is_recognized_without_parsing(text, expected):
     ("file", "text"),
     [
         ("logging/agent.yaml", SIZED),
+        ("logging/agent.yaml", SIZED.replace("limits", "requests")),
         ("logging/agent.yaml", "priorityClassName: high"),
         ("logging/agent.yaml", SIZED + "\t- ["),
         ("roles/agent/templates/settings.yml.j2", SIZED),
@@ -95,6 +96,11 @@ def test_excluded_file_is_not_listed(repository, file, text):
 def test_template_beside_its_output_is_not_listed(repository):
     files = {"web.yaml": WEB, "agent.yaml": SIZED, "agent.yaml.j2": SIZED}
     assert list(list_gaps(repository, files)) == ["agent.yaml"]
+
+
+def test_output_without_settings_also_stands_for_its_template(repository):
+    files = {"web.yaml": WEB, "agent.yaml": "replicas: 2", "agent.yaml.j2": SIZED}
+    assert list_gaps(repository, files) == {}
 
 
 def test_template_in_another_encoding_is_listed(repository):

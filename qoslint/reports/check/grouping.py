@@ -163,8 +163,12 @@ def _group_errors(errors: Sequence[Finding], report: Report) -> Iterator[ReportI
 
 def _identify_problem(finding: Finding) -> Hashable:
     """Return the key shared by findings that differ only in their objects and locations."""
+    return _identify_list(finding), _get_entry_text(finding), _get_wording(finding).advice
+
+
+def _get_entry_text(finding: Finding) -> str:
     wording = _get_wording(finding)
-    return _identify_list(finding), wording.entry_text or wording.template, wording.advice
+    return wording.entry_text or wording.template
 
 
 def _identify_cause(finding: Finding) -> Hashable:
@@ -200,7 +204,7 @@ def _choose_entries(findings: Sequence[Finding], limit: int) -> list[_Alike]:
         alike = members
         if _get_wording(members[0]).cause:
             # An entry names more objects, but no further problem, such as another rejected field.
-            alike, *_ = group_by(members, _identify_problem).values()
+            alike, *_ = group_by(members, _get_entry_text).values()
         location = alike[0].location
         per_line[format_location(location)] += 1
         if per_line[format_location(location)] <= _MAX_ENTRIES_PER_LINE:

@@ -7,6 +7,7 @@ from typing import TypeAlias
 
 from qoslint.cluster.names import STANDALONE, get_shown_name
 from qoslint.core.text import format_count, join_truncated, join_with_and
+from qoslint.discovery.inference.variants import DEFAULT_VARIANT
 from qoslint.k8s.api.quantity import NANOS_PER_UNIT, QuantityError, parse_quantity
 from qoslint.reports.common.documents import LocationJson
 
@@ -117,8 +118,16 @@ def describe_places(
             listed = join_truncated(map(get_shown_name, sorted(sorted(own), key=rank)), limit=limit)
             phrases.append(f"in {noun}{plural} {listed}")
     if phrases and "" in variants:
-        phrases.append("with cluster unknown" if STANDALONE in unique else "elsewhere")
+        unnamed = sorted(name for name in unique - clusters if not environments[name])
+        phrases += dict.fromkeys(map(_describe_unnamed, unnamed))
     return ", and ".join(phrases)
+
+
+def _describe_unnamed(name: str) -> str:
+    """Use the words of `label_places`."""
+    if name == STANDALONE:
+        return "with cluster unknown"
+    return "with no environment" if name == DEFAULT_VARIANT else "in your cluster"
 
 
 def list_environments(variants: Variants) -> dict[str, str]:

@@ -33,9 +33,9 @@ def build_balance(total, limit):
     return KeyBalance("memory", parse_quantity(limit), need, is_computed=True)
 
 
-def test_a_total_that_fits_is_not_shown_above_its_limit():
+def test_a_total_close_to_its_limit_is_exact():
     assert describe_need(build_balance("16181Mi", "16184Mi")) == "16181Mi of 16184Mi"
-    assert describe_need(build_balance("16185Mi", "16184Mi")) == "15.9Gi of 15.8Gi"
+    assert describe_need(build_balance("16185Mi", "16184Mi")) == "16185Mi of 16184Mi"
 
 
 def test_rounding_hides_no_change():

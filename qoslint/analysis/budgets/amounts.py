@@ -41,6 +41,11 @@ def format_room(nanos: int, key: str) -> str:
     return _format_rounded(nanos, key, math.floor)
 
 
+def format_near(nanos: int, limit: int, key: str) -> str:
+    """Return a needed sum that is shown beside a limit. It is exact if the two are close."""
+    return (format_amount if is_lost_in_rounding(nanos, limit, key) else format_total)(nanos, key)
+
+
 def is_large_total(nanos: int, key: str) -> bool:
     """Return whether a sum is shown in Gi or in CPUs, with one decimal."""
     return _find_large_unit(nanos, key) is not None

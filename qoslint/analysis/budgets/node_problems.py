@@ -6,12 +6,18 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 from operator import attrgetter
 
-from qoslint.analysis.budgets.amounts import format_amount, format_room, format_total
+from qoslint.analysis.budgets.amounts import (
+    format_amount,
+    format_near,
+    format_room,
+    is_lost_in_rounding,
+)
+from qoslint.analysis.budgets.loads import Origin
 from qoslint.analysis.budgets.node_keys import SLOTS, NodeKey
 from qoslint.analysis.budgets.node_room import Blockage, Excess, compute_node_room
 from qoslint.analysis.budgets.node_shares import NodeShare, PlacedShare
 from qoslint.analysis.budgets.nodes import BlockedPods, NodeLoad, choose_scarcest_key
-from qoslint.analysis.budgets.recorded import attribute_to_records
+from qoslint.analysis.budgets.recorded import REFRESH_HELP, attribute_to_records
 from qoslint.analysis.scheduling import find_largest_request
 from qoslint.cluster.admission.bound_volumes import list_binding_objects
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -121,11 +127,16 @@ def suggest_room(load: NodeLoad, share: NodeShare, cluster: Cluster) -> str:
             f"Give {names} different ports or nodes. A DaemonSet takes its port on new nodes too."
         )
     advice = [_suggest_less(key, users), _suggest_more(load, key)]
+    has_records = any(item.origin is not Origin.GIT for item in load.shares)
     if share.count > 1 and not share.is_daemon:
         fitting = share.count + load.count_spare_pods(share, share.usage).spare
         if 0 < fitting < share.count:
             pods = f"{fitting} of the {share.count} pods of {share.label}"
-            advice.insert(0, f"The nodes have room for at most {pods} beside the others.")
+            is_partial = cluster.snapshot.records and not has_records
+            rest = " in Git, and maybe fewer beside what the snapshot records" if is_partial else ""
+            advice.insert(0, f"The nodes have room for at most {pods} beside the others{rest}.")
+    if not has_records and any(user.object.file == cluster.snapshot.file for user in users):
+        advice.append(REFRESH_HELP)  # A recorded DaemonSet counts even if Git has deleted it.
     targets = {user.object.target for user in _select_defined(users)}
     if cluster.variant is not None and len(targets) > 1:
         advice.append("If the pods run in different clusters, list those under `clusters`.")
@@ -159,7 +170,8 @@ def describe_excess(load: NodeLoad, owner: str = "") -> str:
     have, hold = ("has", "holds") if load.size == 1 else ("have", "hold")
     if load.shortfalls:
         key = choose_scarcest_key(load)
-        needed = format_total(load.demand.get_need(key).minimum, key)
+        need, limit = load.demand.get_need(key).minimum, load.budget.limits[key].nanos
+        needed = format_near(need, limit, key)
         return key.kind.excess.format(
             name=format_resource_name(key),
             needed=needed,
@@ -181,8 +193,11 @@ def describe_excess(load: NodeLoad, owner: str = "") -> str:
 def _describe_limit(load: NodeLoad, key: NodeKey) -> str:
     """Return the amount that the views show, and that of the largest machines if it differs."""
     shown, most = (load.on_machines(is_largest=i).budget.limits[key].nanos for i in (False, True))
-    text = format_room(shown, key)
-    return text if shown == most else f"{text} ({format_room(most, key)} on the largest machines)"
+    need = load.demand.get_need(key).minimum
+    is_close = any(is_lost_in_rounding(need, limit, key) for limit in (shown, most))
+    show = format_amount if is_close else format_room
+    text = show(shown, key)
+    return text if shown == most else f"{text} ({show(most, key)} on the largest machines)"
 
 
 def _choose_owner(load: NodeLoad) -> str:
@@ -271,8 +286,10 @@ def _relate_profiles(load: NodeLoad) -> tuple[RelatedField, ...]:
     related = []
     for pool in list(load.pools.values())[:_MAX_RELATED]:
         node = pool.node
-        field, bound = ("maxCount", "at most ") if node.max_count else ("count", "")
-        ref = node.max_count_ref or FieldRef(node.ref.object, (*node.ref.path, field))
+        is_maximum = node.max_count == pool.size  # A snapshot can show more nodes.
+        field, bound = ("maxCount", "at most ") if is_maximum else ("count", "")
+        stated = node.max_count_ref if is_maximum else None
+        ref = stated or FieldRef(node.ref.object, (*node.ref.path, field))
         text = f"{node.name} has {bound}{format_count(pool.size, 'node')}"
         related.append(RelatedField(ref, text))
     return tuple(related)

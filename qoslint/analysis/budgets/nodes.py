@@ -391,8 +391,9 @@ def build_cluster_loads(
     daemons = [share for share in shares if share.is_daemon]
     by_set = group_by((i for i in shares if not i.is_daemon), attrgetter("profiles"))
     fixed = {name for name, pool in pools.items() if pool.node.has_maximum}
+    stated = {name for name, pool in pools.items() if pool.node.max_count}  # Only these can block.
     sets = {frozenset([name]) for name in pools}.union(further_sets)
-    for names in (set(pools), fixed):
+    for names in (set(pools), fixed, stated):
         eligible = [profiles for profiles in by_set if profiles <= names]
         sets.update(eligible, _unite_overlapping(eligible))
 

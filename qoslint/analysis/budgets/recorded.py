@@ -33,7 +33,7 @@ from qoslint.core.run_cache import cache_for_run
 from qoslint.k8s.api.pod import Pod, ResourceList
 from qoslint.k8s.api.quantity import QuantityFormat, quantity_from_nanos
 
-_REFRESH_HELP = "If the cluster has changed since the snapshot, run `qoslint snapshot`."
+REFRESH_HELP = "If the cluster has changed since the snapshot, run `qoslint snapshot`."
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
@@ -195,11 +195,15 @@ def measure_recorded(git: Demand, total: Demand, key: str) -> int:
     return max(total.get_need(key).minimum - git.get_need(key).minimum, 0)
 
 
-def merge_users(git: Iterable[Share], total: Sequence[Share]) -> list[Share]:
+def merge_users(git: Iterable[Share], total: Sequence[Share], cluster: Cluster) -> list[Share]:
     """Return the shares of a total, and those of Git that it leaves out."""
     identities: set[Hashable] = {share.identity for share in total}
-    left_out = (share for share in git if share.identity not in identities)
-    return [*total, *(replace(share, origin=Origin.UNMATCHED) for share in left_out)]
+    users = list(total)
+    for share in git:
+        if share.identity not in identities:
+            is_live = share.object.file == cluster.snapshot.file  # Git has deleted this DaemonSet.
+            users.append(replace(share, origin=Origin.SNAPSHOT if is_live else Origin.UNMATCHED))
+    return users
 
 
 def attribute_to_records(
@@ -217,7 +221,7 @@ def attribute_to_records(
     return replace(
         BuiltinProblem.from_problem(problem),
         related=(RelatedField(records.object.field_ref(("date",)), note), *problem.related),
-        help=f"{problem.help} {_REFRESH_HELP}",
+        help=f"{problem.help} {REFRESH_HELP}",
         basis=Basis.RECORDS,
         explains_nothing=True,
     )

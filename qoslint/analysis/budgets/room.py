@@ -19,8 +19,8 @@ from typing import NamedTuple, Self
 from qoslint.analysis.budgets.amounts import (
     format_amount,
     format_limit,
+    format_near,
     format_room,
-    format_total,
     is_lost_in_rounding,
 )
 from qoslint.analysis.budgets.loads import Demand, Load, Need, Share
@@ -53,17 +53,13 @@ class KeyBalance(NamedTuple):
         """The limit as a readable amount."""
         if not self.is_computed:
             return format_limit(self.limit, self.key)
-        return (format_amount if self._barely_fits else format_room)(self.limit.nanos, self.key)
+        is_close = is_lost_in_rounding(self.total, self.limit.nanos, self.key)
+        return (format_amount if is_close else format_room)(self.limit.nanos, self.key)
 
     @property
     def total_text(self) -> str:
         """The total as a readable amount."""
-        return (format_amount if self._barely_fits else format_total)(self.total, self.key)
-
-    @property
-    def _barely_fits(self) -> bool:
-        """Whether rounding may put a total that fits above its limit."""
-        return not self.is_exceeded and is_lost_in_rounding(self.total, self.limit.nanos, self.key)
+        return format_near(self.total, self.limit.nanos, self.key)
 
     @property
     def needed(self) -> int:

@@ -5,7 +5,7 @@ from functools import partial
 from operator import attrgetter
 from typing import Literal, NamedTuple, NotRequired, TypedDict
 
-from qoslint.analysis.budgets.amounts import format_exact, format_total
+from qoslint.analysis.budgets.amounts import format_exact, format_near
 from qoslint.analysis.budgets.node_balances import (
     NodeBalance,
     balance_resources,
@@ -232,7 +232,8 @@ def describe_memory_limits(balance: NodeBalance) -> str:
     if unlimited:
         verb = "has" if unlimited == 1 else "have"
         return f"can exceed {nodes}, because {format_count(unlimited, 'pod')} {verb} no limit."
-    amount, share = format_total(total, MEMORY), f"{100 * total // max(allocatable, 1)}%"
+    amount = format_near(total, allocatable, MEMORY)
+    share = f"{100 * total // max(allocatable, 1)}%"
     if limits.can_exceed:
         return f"can exceed {nodes}: {amount}, {share}."
     text = f"at least {amount}, {share} of {nodes}."

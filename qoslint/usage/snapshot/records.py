@@ -135,7 +135,8 @@ class LiveWorkloads:
         except DecodeError:
             self.unreadable += 1
             return
-        self._node_words.update(_iter_node_words({"metadata": {"name": pod.node_name}}))
+        for node in _iter_named_nodes(pod):  # Such a node may be gone.
+            self._node_words.update(_iter_node_words({"metadata": {"name": node}}))
         controllers = [item[1:] for item in iter_controllers(metadata)]
         own_name = metadata.get("generateName", "").rstrip("-") or metadata["name"]
         kind, name = controllers[-1] if controllers else (POD_KIND, own_name)
@@ -261,11 +262,20 @@ class LiveWorkloads:
         return "-".join(kept) if _NODE_PLACEHOLDER in kept else name
 
 
+def _iter_named_nodes(pod: Pod) -> Iterator[str]:
+    yield pod.node_name
+    yield from (value for key, value in pod.node_selector if key == HOSTNAME_LABEL)
+    for term in pod.required_node_affinity or ():
+        by_label = (item for item in term.match_expressions if item.key == HOSTNAME_LABEL)
+        for requirement in (*by_label, *term.match_fields):
+            yield from requirement.values
+
+
 def _iter_node_words(node: Json) -> Iterator[str]:
     names = [node["metadata"]["name"], get_str(node, "metadata", "labels", HOSTNAME_LABEL)]
     addresses = as_list(get_field(node, "status", "addresses"))
     for name in filter(None, (*names, *(get_str(item, "address") for item in addresses))):
-        yield name.replace(".", "-")
+        yield from (name.replace(".", "-"), name.replace(".", ""))
         if not (host := name.partition(".")[0]).isdigit():
             yield host
 

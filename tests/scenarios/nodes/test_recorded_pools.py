@@ -51,9 +51,38 @@ def test_maximum_extends_a_recorded_pool(history, replicas, verdict):
         assert finding["related"][0]["at"]["file"] == CONFIG
 
 
-@pytest.mark.parametrize("files", [{}, record()])
-def test_maximum_of_an_unknown_pool_is_an_error_at_its_line(history, files):
-    history.commit(configure({"name": "generl", "maxCount": 3}) | files)
+def test_maximum_of_a_pool_that_the_snapshot_lacks_is_ignored_with_a_notice(history):
+    history.commit(configure({"name": "generl", "maxCount": 3}) | record())
+    history.commit(write(build_app("web")))
+    for arguments in (["check"], ["check", "--since=HEAD~1", "--quiet"]):
+        assert history.status(*arguments) == 0
+        text = read_output(history, *arguments)
+        assert "no pool 'generl', so its maxCount is ignored, did you mean 'general'?" in text
+
+
+def test_recorded_daemon_set_that_blocks_names_the_refresh(history):
+    history.commit(configure(MAXIMUM) | record(build_daemon("agent")) | write(build_app("web")))
+    history.commit(write(build_app("web", 22)))
+    assert judge_change(history) == ["error"]
+    assert "run `qoslint snapshot`" in find_shortages(history)[0]["help"]
+    history.commit(record())
+    assert find_shortages(history) == []
+
+
+def test_fixed_nodes_remove_no_block(history):
+    pools = [*map(build_pool, "abc"), build_pool("d", maximum=None)]
+
+    def write_apps(first, second):
+        apps = build_app("x", first, pools="ab"), build_app("y", second, pools="bc")
+        return write(*apps, build_app("z"))
+
+    history.commit(configure(*pools, fixedNodes=True) | write_apps(24, 20))
+    history.commit(write_apps(28, 24))
+    assert judge_change(history) == ["error"]
+
+
+def test_maximum_without_a_snapshot_is_an_error_at_its_line(history):
+    history.commit(configure({"name": "generl", "maxCount": 3}))
     error = history.run("check").exception
     assert isinstance(error, ConfigError)
     assert f"{CONFIG}:3: nodes[0] is missing key 'capacity', and no snapshot has" in str(error)

@@ -259,3 +259,12 @@ def test_file_has_no_secret_image_or_node_name_and_survives_restarts(history, cl
     assert texts[0] == texts[1]
     assert "private" not in texts[0]
     assert "10-1-2" not in texts[0]
+
+
+def test_file_has_no_name_of_a_node_that_is_gone(history, cluster):
+    selector = {"kubernetes.io/hostname": "box9.corp.example"}
+    for name in ("proxy-box9.corp.example", "logs-box9corpexample"):
+        cluster.run(build_app(name, nodeSelector=selector), nodes=[""])
+    text = cluster.record({})
+    assert "proxy-NODE" in text
+    assert "box9" not in text

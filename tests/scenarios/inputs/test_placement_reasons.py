@@ -35,7 +35,7 @@ BY_FLUX = (
     "from the entry point clusters/prod/flux-system/sync.yaml."
 )
 NO_DEPLOYER = "qoslint found no Argo CD or Flux object for it. A script may apply it."
-IN_PROD = "It is in no cluster, and its path suggests the environment prod."
+IN_PROD = "Its cluster is unknown, and its path suggests the environment prod."
 
 
 def run(history, *arguments):
@@ -139,7 +139,7 @@ def explain(history, *arguments):
         pytest.param(
             WIKI_CHART,
             "wiki",
-            f"{NO_DEPLOYER} It is in no cluster, and the path of chart/values-prod.yaml suggests "
+            f"{NO_DEPLOYER} Its cluster is unknown, and the path of chart/values-prod.yaml suggests "
             "the environment prod.",
             id="values file",
         ),
@@ -183,7 +183,7 @@ def explain(history, *arguments):
         pytest.param(
             WIKI_CHART | {CONFIG: CHARTS.replace("prod:", "default:")},
             "wiki",
-            "It is in no cluster, and .qoslint.yaml:4 lists it for the environment default.",
+            "Its cluster is unknown, and .qoslint.yaml:4 lists it for the environment default.",
             id="configured default release",
         ),
         pytest.param(

@@ -17,6 +17,7 @@ from qoslint.reports.common.needs import describe_change, describe_need
         ("10239Mi", "memory", "10239Mi", "10239Mi"),
         ("1500Gi", "requests.storage", "1500Gi", "1500Gi"),
         ("20G", "memory", "20G", "20G"),
+        ("16384M", "memory", "16384M", "16384M"),
         ("24310m", "limits.cpu", "24.4", "24.3"),
         ("24", "cpu", "24", "24"),
         ("9990m", "cpu", "9990m", "9990m"),

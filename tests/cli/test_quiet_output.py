@@ -73,7 +73,8 @@ def test_error_precedes_one_list_of_repeats(qoslint, repository):
 
 def test_note_is_one_line(qoslint, repository):
     repository.write({"e.yaml": pod("e", "{requests: {memory: 1.1Gi}}")})
-    note, *advice = qoslint("check", env={"COLUMNS": "300"}).stdout.split("\n\n")[0].splitlines()
+    text = qoslint("check", "--select=QOS704", env={"COLUMNS": "300"}).stdout
+    note, *advice = text.split("\n\n")[0].splitlines()
     assert all(line.startswith("  help: ") for line in advice)
     assert note.startswith("note QOS704 e.yaml:9:")
 
@@ -288,7 +289,7 @@ def test_explain_does_not_list_other_unknown_pods(qoslint, repository):
 
 def test_note_of_a_rule_that_is_already_shown_is_one_line(qoslint, repository):
     repository.write({"a.yaml": pod("a"), "examples/b.yaml": pod("b")})
-    (note,) = qoslint("check").stdout.split("\n\n")[1].splitlines()
+    (note,) = qoslint("check", "--select=QOS103").stdout.split("\n\n")[1].splitlines()
     assert note.startswith("note QOS103 examples/b.yaml:9:")
 
 

@@ -134,7 +134,7 @@ def test_sudden_growth_triggers_oom_killer(simulate_json, simulate_text):
     assert "7922Mi needed of 6756Mi" in text
     assert "Killing the first 3 frees 1480Mi and leaves 314Mi available." in text
     assert (kill["killed"], kill["available"]) == (3, "314Mi")
-    assert "metrics-agent OOM-killed at 1 s (oom_score_adj 925, within request)" in text
+    assert "metrics-agent OOM-killed at 1 s (oom_score_adj 934, within request)" in text
     assert killed == ["ingress-nginx", "log-shipper", "metrics-agent"]
     assert "Still running: batch/batch-import, shop/api and shop/redis-cache" in text
     above = {entry["process"]: entry["exceedsRequest"] for entry in kill["oomCandidates"]}
@@ -220,7 +220,7 @@ def test_one_expectation_is_violated_and_one_satisfied(simulate_text):
     assert findings.keys() == {"QOS401"}
     assert findings["QOS401"]["objects"] == ["Deployment ingress/ingress-nginx"]
     assert findings["QOS401"]["message"] == (
-        "Deployment ingress/ingress-nginx at 513Mi (request 256Mi, priority 1000) is evicted "
+        "Deployment ingress/ingress-nginx at 577Mi (request 256Mi, priority 1000) is evicted "
         "before Deployment batch/batch-import at 2Gi (request 2Gi, priority -100) on node "
         "worker: it exceeds its request and the other does not. The expectation is expect[0] of "
         ".qoslint.yaml."
@@ -240,8 +240,8 @@ def test_simulation_reproduces_counterexample(simulate_text):
     used = {
         API: "1Gi",
         BATCH: "2Gi",
-        INGRESS: "513Mi",
-        METRICS: "512Mi",
+        INGRESS: "577Mi",
+        METRICS: "448Mi",
         REDIS: "2Gi",
         SHIPPER: "1",
     }

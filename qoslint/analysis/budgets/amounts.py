@@ -58,10 +58,14 @@ def is_lost_in_rounding(first: int, second: int, key: str) -> bool:
 
 
 def _find_large_unit(nanos: int, key: str) -> int | None:
-    """Return the unit in which a sum gets one decimal. `20G` is short enough as it is."""
+    """Return the unit in which a sum gets one decimal.
+
+    `200Gi` is short enough as it is, and a sum in M or G keeps the unit that its author chose.
+    """
     if _is_in_bytes(key):
-        is_short = sum(map(str.isdigit, format_exact(nanos, key))) <= _MAX_EXACT_DIGITS
-        return _GIBIBYTE if nanos >= _MIN_ROUNDED * _GIBIBYTE and not is_short else None
+        digits = sum(map(str.isdigit, format_exact(nanos, key)))
+        is_kept = digits <= _MAX_EXACT_DIGITS or nanos % _MEGABYTE == 0
+        return _GIBIBYTE if nanos >= _MIN_ROUNDED * _GIBIBYTE and not is_kept else None
     is_cpu = key.rpartition(".")[2] == CPU
     return NANOS_PER_UNIT if is_cpu and nanos >= _MIN_ROUNDED * NANOS_PER_UNIT else None
 

@@ -263,7 +263,8 @@ def test_kubelet_caps_soft_eviction_grace_period(check_rule, grace, max_grace, e
     ],
 )
 def test_reports_grace_period_only_for_important_pods(check_rule, text, severities):
-    assert [severity for severity, _ in check_rule("QOS409", text)] == severities
+    findings = check_rule("QOS409", text, nodes=SOFT_EVICTION_NODE.format(grace="1m", most=10))
+    assert [severity for severity, _ in findings] == severities
 
 
 def test_node_without_thresholds_never_evicts(check_rule):

@@ -45,7 +45,7 @@ def test_error_names_the_resource_that_blocks_and_not_an_assumed_pod_limit(histo
     history.commit(configure() | WEB).commit(write(build_app("web", 400, "50Mi")))
     [finding] = find_shortages(history, "--since=HEAD~1")
     assert finding["severity"] == "error"
-    assert "20000Mi of memory" in finding["message"]
+    assert "19.6Gi of memory" in finding["message"]
 
 
 def test_hook_blocks_a_staged_change(history):

@@ -289,7 +289,7 @@ def test_fewer_replicas_do_not_free_their_claims(shop):
 
 def test_a_sum_of_claims_with_mixed_units_is_rounded(shop):
     shop.commit({WEB_FILE: dump(build_app("web", 2), build_claim("uploads", "40G"))})
-    assert "they need 58627Mi requests.storage" in summarize(shop)
+    assert "they need 57.3Gi requests.storage" in summarize(shop)
 
 
 def test_the_summary_has_no_partial_sum_without_the_rule(shop):

@@ -84,7 +84,9 @@ def test_the_worst_case_gives_the_order_of_rank(explorer):
     shown = explorer.locator("#ranking .link").all_inner_texts()
     assert shown == [re.sub(r"/\w+/", "/", row["pod"]) for row in ranking["rows"]]
     assert explorer.get_by_label("Memory usage").input_value() == "1024"
-    assert get_evicted(explorer)[0] == "batch-import"
+    outcome = explorer.get_by_role("status").inner_text()
+    assert "the OOM killer acts first" in outcome
+    assert "If usage grows slowly, the kubelet evicts batch/batch-import" in outcome
     explorer.get_by_role("button", name="Worst case").click()
     assert get_evicted(explorer) == []
 

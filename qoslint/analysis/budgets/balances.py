@@ -83,7 +83,7 @@ class QuotaUse:
         if total is None:
             return self.list_users(keys)
         users = [share for share in total.shares if any(key in share.usage for key in keys)]
-        return merge_users(self.list_users(keys), users, self.cluster)
+        return merge_users(self.list_users(keys), users)
 
     def get_demand(self, kind: GroupKind | None) -> Demand:
         """Return the demand of one kind of object, which is empty if no key counts that kind."""

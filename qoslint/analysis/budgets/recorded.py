@@ -195,13 +195,18 @@ def measure_recorded(git: Demand, total: Demand, key: str) -> int:
     return max(total.get_need(key).minimum - git.get_need(key).minimum, 0)
 
 
-def merge_users(git: Iterable[Share], total: Sequence[Share], cluster: Cluster) -> list[Share]:
-    """Return the shares of a total, and those of Git that it leaves out."""
+def merge_users(
+    git: Iterable[Share], total: Sequence[Share], snapshot_file: str | None = None
+) -> list[Share]:
+    """Return the shares of a total, and those of Git that it leaves out.
+
+    On nodes, the latter include the DaemonSets of `snapshot_file`, even if Git has deleted them.
+    """
     identities: set[Hashable] = {share.identity for share in total}
     users = list(total)
     for share in git:
         if share.identity not in identities:
-            is_live = share.object.file == cluster.snapshot.file  # Git has deleted this DaemonSet.
+            is_live = share.object.file == snapshot_file
             users.append(replace(share, origin=Origin.SNAPSHOT if is_live else Origin.UNMATCHED))
     return users
 

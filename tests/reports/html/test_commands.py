@@ -230,9 +230,15 @@ def test_changes_that_move_the_rank_have_no_command(open_report):
     assert "ignore your edit of batch/batch-import" in page.inner_text("#no-command")
 
 
-def test_reason_names_the_pod_that_changes_the_rank(open_report):
-    page = open_report(EXAMPLES / "shop", "view=nodes&pod=shop/Deployment/cart")
-    assert "assumes that shop/postgres uses 1B" in page.inner_text("#no-command")
+def test_reason_names_the_pod_that_changes_the_rank(open_report, repository):
+    files = {
+        "cart.yaml": deployment("cart", "{requests: {memory: 100Mi}}"),
+        "mail.yaml": deployment("mail", "{}"),
+        "usage.yaml": "usage: {shop/Deployment/cart: {memory: 110Mi}}",
+    }
+    root = repository.write(files).root
+    page = open_report(root, "view=nodes&pod=shop/Deployment/cart", usage=[root / "usage.yaml"])
+    assert "assumes that shop/mail uses 1B" in page.inner_text("#no-command")
 
 
 def test_invalid_memory_gets_a_hint_and_no_command(open_report):

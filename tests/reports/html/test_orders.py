@@ -19,6 +19,11 @@ SHOW = """async settings => {
 }"""
 
 
+def strip_label(label):
+    """Return `namespace/name`, without the number of a replica or the kind of a namesake."""
+    return label.partition(" #")[0].rpartition(" ")[2]
+
+
 def compare_orders(page, project, scenario):
     """Compare both orders on every node, and return the number of ranked pods."""
     clusters = [include_context(item) for item in project.state.clusters]
@@ -35,9 +40,7 @@ def compare_orders(page, project, scenario):
             rows, members = ranked.ranking.rows, ranked.population.members
             names = [f"{pod.evaluated.namespace}/{pod.evaluated.workload.name}" for pod in members]
             expected = [(f"{row.position}{'=' * row.tie}", names[row.pod]) for row in rows]
-            shown = [
-                (rank, name.partition(" #")[0]) for rank, name, _ in read_rows(page, "#ranking")
-            ]
+            shown = [(rank, strip_label(name)) for rank, name, _ in read_rows(page, "#ranking")]
             assert shown == expected, place
 
             usages = [row.usage for row in sorted(rows, key=lambda row: row.pod)]
@@ -52,7 +55,7 @@ def assert_kernel_order(shown, kernel, names):
     first = {}
     for label in shown:
         pod, _, container = label.rpartition("/")
-        first.setdefault(pod, (pod.partition(" #")[0], container))
+        first.setdefault(pod, (strip_label(pod), container))
     positions = {(names[index], rank.container): rank.position for index, rank in kernel.items()}
     assert [positions[key] for key in first.values()] == [rank.position for rank in kernel.values()]
 

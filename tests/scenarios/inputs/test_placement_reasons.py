@@ -139,8 +139,8 @@ def explain(history, *arguments):
         pytest.param(
             WIKI_CHART,
             "wiki",
-            f"{NO_DEPLOYER} Its cluster is unknown, and the path of chart/values-prod.yaml suggests "
-            "the environment prod.",
+            f"{NO_DEPLOYER} Its cluster is unknown, and the path of chart/values-prod.yaml "
+            "suggests the environment prod.",
             id="values file",
         ),
         pytest.param(

@@ -117,7 +117,7 @@ def _build_body(balance: NodeBalance, first: NodeBalance, style: Style) -> Itera
 
     # A workload that needs only some of these profiles is in their section.
     needed, own = _select_own(load), _select_own(balance.total)
-    users = merge_users(needed, own, balance.cluster)
+    users = merge_users(needed, own, balance.cluster.snapshot.file)
     keys = [item.key for item in balance.known_keys]
     table = tabulate_users(("WORKLOAD", "PODS"), [i for i in users if i.max_count], keys, style)
     if blocks := list(table):

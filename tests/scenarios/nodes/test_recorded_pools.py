@@ -51,15 +51,6 @@ def test_maximum_extends_a_recorded_pool(history, replicas, verdict):
         assert finding["related"][0]["at"]["file"] == CONFIG
 
 
-def test_maximum_of_a_pool_that_the_snapshot_lacks_is_ignored_with_a_notice(history):
-    history.commit(configure({"name": "generl", "maxCount": 3}) | record())
-    history.commit(write(build_app("web")))
-    for arguments in (["check"], ["check", "--since=HEAD~1", "--quiet"]):
-        assert history.status(*arguments) == 0
-        text = read_output(history, *arguments)
-        assert "no pool 'generl', so its maxCount is ignored, did you mean 'general'?" in text
-
-
 def test_recorded_daemon_set_that_blocks_names_the_refresh(history):
     history.commit(configure(MAXIMUM) | record(build_daemon("agent")) | write(build_app("web")))
     history.commit(write(build_app("web", 22)))
@@ -81,11 +72,20 @@ def test_fixed_nodes_remove_no_block(history):
     assert judge_change(history) == ["error"]
 
 
-def test_maximum_without_a_snapshot_is_an_error_at_its_line(history):
-    history.commit(configure({"name": "generl", "maxCount": 3}))
+@pytest.mark.parametrize(
+    ("name", "files", "hint"),
+    [
+        ("generl", {}, "remove the entry"),
+        ("generl", record(), "did you mean 'general'?"),
+        ("gpu", record(), "remove the entry"),
+    ],
+)
+def test_maximum_of_an_unknown_pool_is_an_error_at_its_line(history, name, files, hint):
+    history.commit(configure({"name": name, "maxCount": 3}) | files)
     error = history.run("check").exception
     assert isinstance(error, ConfigError)
     assert f"{CONFIG}:3: nodes[0] is missing key 'capacity', and no snapshot has" in str(error)
+    assert hint in str(error)
 
 
 def test_maximum_is_skipped_where_the_snapshot_is_not_read(history):

@@ -317,7 +317,8 @@ def test_made_up_names_are_not_printed(qoslint, repository, neighbors, command):
     repository.write({"tools/b.yaml": pod("b"), **neighbors})
     output = qoslint(*command.split()).stdout
     assert "BestEffort" in output
-    assert not re.findall(r"(?i)standalone|cluster (?:default|dev)|default=", output)
+    prose = output.replace("`--cluster standalone`", "")  # An option needs the stored name.
+    assert not re.findall(r"(?i)standalone|cluster (?:default|dev)|default=", prose)
 
 
 @pytest.mark.parametrize(("neighbor", "usage"), [("a", ["top.txt"]), ("b", [])])

@@ -90,7 +90,7 @@ def test_findings_that_differ_keep_their_messages(qoslint, repository):
 def test_defaults_of_a_chart_collection_are_one_line(qoslint, severities, repository):
     assert severities(chart_files()) == [("QOS103", "warning")]
     assert severities(chart_files(name="api")) == [("QOS103", "note")] * 2
-    assert qoslint("check").stdout.startswith(
+    assert qoslint("check", "--select=QOS103").stdout.startswith(
         "note QOS103 A pod runs as BestEffort. "
         "This affects 2 pods with the default values of 2 charts"
     )

@@ -14,6 +14,7 @@ from tests.remote.download.servers import pack
 
 pytestmark = pytest.mark.slow
 
+SELECT = "--select=QOS103"  # Otherwise a full run only counts the note.
 SUMMARY = "note QOS103 A pod runs as BestEffort. This affects {} with the default values of {}.\n"
 
 
@@ -31,7 +32,7 @@ def check(qoslint, repository):
 
 
 def test_summary_needs_no_second_render(check):
-    output, probed = check()
+    output, probed = check(SELECT)
     assert output.startswith(SUMMARY.format("2 pods", "2 charts"))
     assert output.splitlines()[-1].startswith("1 note")
     assert not probed
@@ -58,7 +59,7 @@ def test_rule_with_a_higher_severity_is_mapped(check, repository):
 def test_comment_still_suppresses_the_note(check, repository):
     values = "app:\n  resources: {} # qoslint: ignore[QOS103] users set this\n"
     repository.write({"web/values.yaml": values})
-    output, probed = check()
+    output, probed = check(SELECT)
     assert output.startswith(SUMMARY.format("1 pod", "1 chart"))
     assert probed == {"web"}
 
@@ -77,9 +78,9 @@ def test_counts_do_not_depend_on_the_lines(check, repository):
         metadata = f"apiVersion: v2\nname: {name}\nversion: 1.0.0\n{dependency}"
         repository.write({f"{name}/Chart.yaml": metadata})
     repository.write(chart_files(name="lib"))
-    output, _ = check()
+    output, _ = check(SELECT)
     assert output.startswith(SUMMARY.format("5 pods", "3 charts"))
-    assert output == check("--fail-on", "note")[0]
+    assert output == check(SELECT, "--fail-on", "note")[0]
 
 
 NAMES = [f"app{number}" for number in range(8)]

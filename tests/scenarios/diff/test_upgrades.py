@@ -88,7 +88,7 @@ def test_summary_has_memory_limits_first_and_the_total_last(history, upgrade):
         "Deployment shop/a-proxy: replicas 1 → 3",
         "removed Deployment shop/a-old (1 replica, Burstable): container 'old' with requests "
         "cpu=100m memory=128Mi, limits memory=1Gi",
-        "total requests: cpu +1900m, memory +18324Mi; requests on each node: memory +10Mi",
+        "total requests: cpu +1900m, memory +17.9Gi; requests on each node: memory +10Mi",
     ]
 
     [finding] = upgrade(before, after, "--select=QOS00")

@@ -254,7 +254,11 @@ def test_store_holds_no_document_data(repository, monkeypatch):
     }
     repository.write(files).commit()
     plans = []
-    monkeypatch.setattr(Cache, "put", lambda _, key, value: plans.append((key, json.dumps(value))))
+
+    def put(_, key, value, secret=""):
+        plans.append((key, json.dumps(value)))
+
+    monkeypatch.setattr(Cache, "put", put)
     check()
     [text] = [text for key, text in plans if key.startswith("plan ")]
     assert "HelmRelease shop/inline" in text

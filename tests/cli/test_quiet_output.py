@@ -99,6 +99,15 @@ def test_defaults_of_a_chart_collection_are_one_line(qoslint, severities, reposi
     assert severities({"web/values-prod.yaml": "a: b"}, "web") == [("QOS103", "warning")]
 
 
+@pytest.mark.slow
+def test_defaults_of_a_chart_collection_count_once_for_each_rule(qoslint, repository):
+    repository.write(chart_files() | chart_files(name="api"))
+    repository.write(chart_files(name="db", resources="{requests: {cpu: 1}}"))
+    output = qoslint("check").stdout
+    assert "Not shown: 2 notes (QOS103 best-effort-pod, QOS111 " in output
+    assert "\n2 notes." in output
+
+
 def test_advice_about_a_hook_is_a_note_unless_configured(severities):
     hook = pod("a").replace("metadata:", "metadata:\n  annotations: {helm.sh/hook: pre-install}")
     assert severities({"a.yaml": hook.replace("{}", REJECTED)}) == [("QOS201", "error")]

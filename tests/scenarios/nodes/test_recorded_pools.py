@@ -41,6 +41,15 @@ def test_recorded_daemon_set_takes_room_under_gitops(history):
     assert read_keys(history)["memory"]["needed"] == "3Gi"
 
 
+def test_change_that_renames_a_recorded_daemon_set_counts_it_once(history):
+    files = write(build_application("shop", "apps"), file="argo.yaml")
+    files |= configure(MAXIMUM) | record(build_daemon("agent"))
+    web = build_app("web", 21)
+    history.commit(files | write(web, build_daemon("agent"), file="apps/all.yaml"))
+    history.commit(write(web, build_daemon("collector"), file="apps/all.yaml"))
+    assert judge_change(history) == []
+
+
 @pytest.mark.parametrize(("replicas", "verdict"), [(24, []), (25, ["error"])])
 def test_maximum_extends_a_recorded_pool(history, replicas, verdict):
     history.commit(configure(MAXIMUM) | record() | write(build_app("web")))

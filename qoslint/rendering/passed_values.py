@@ -19,10 +19,7 @@ from qoslint.renderers.target import RenderTarget
 
 def format_passed_values(target: RenderTarget) -> str:
     """Return all that a target gets other than from files. Its cache key determines this text."""
-    spec = target.spec
-    values = [*_iter_texts(list(target.post_renderers))]
-    if isinstance(spec, Overlay):
-        values += _iter_texts(dict(spec.additions))
+    values = [*_iter_texts(_list_kustomize_settings(target))]
     for source in _list_values_sources(target):
         values += _iter_helm_values(source)
     return "\n".join(values)
@@ -39,13 +36,17 @@ def derive_cache_secret(target: RenderTarget) -> str:
     A template can repeat a value in any form, such as in a URL, so no search would find them all.
     The cache key covers this text, but cannot be inverted to it.
     """
-    spec = target.spec
-    passed: list[object] = [*target.post_renderers]
-    if isinstance(spec, Overlay):
-        passed += spec.additions.items()
+    passed = _list_kustomize_settings(target)
     for source in _list_values_sources(target):
         passed.append(source.text if isinstance(source, ValuesLayer) else source.value)
     return json.dumps(passed, default=dict) if passed else ""
+
+
+def _list_kustomize_settings(target: RenderTarget) -> list[object]:
+    settings: list[object] = [*target.post_renderers]
+    if isinstance(target.spec, Overlay) and target.spec.additions:
+        settings.append(dict(target.spec.additions))
+    return settings
 
 
 def _list_values_sources(target: RenderTarget) -> list[ValuesLayer | HelmParameter]:

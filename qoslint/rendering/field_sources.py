@@ -32,7 +32,7 @@ from qoslint.renderers.kustomize.sourcemap.leaves import iter_leaf_values
 from qoslint.renderers.parsing import get_kind, get_resource_id
 from qoslint.renderers.records import ChartSpec, Overlay, ValuesLayer
 from qoslint.renderers.target import RenderTarget
-from qoslint.rendering.location_cache import CachedSourceMap
+from qoslint.rendering.caching.location_cache import CachedSourceMap
 from qoslint.rendering.patches import OverlayPatches
 from qoslint.rendering.source_maps import find_copied_layer, follow_layer
 from qoslint.source.document import Document, InvalidDocument, LocationQuery, parse_if_text

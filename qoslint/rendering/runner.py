@@ -22,23 +22,23 @@ from qoslint.renderers.target import (
     RenderResult,
     RenderTarget,
 )
-from qoslint.rendering.context import RenderContext
-from qoslint.rendering.document_cache import (
+from qoslint.rendering.caching.document_cache import (
     extract_documents,
     insert_documents,
     load_documents,
     store_documents,
 )
-from qoslint.rendering.location_cache import CachedSourceMap
-from qoslint.rendering.passed_values import derive_cache_secret
-from qoslint.rendering.post_rendering import parse_output
-from qoslint.rendering.render_cache import (
+from qoslint.rendering.caching.location_cache import CachedSourceMap
+from qoslint.rendering.caching.passed_values import derive_cache_secret
+from qoslint.rendering.caching.render_cache import (
     build_cache_entry,
     compute_cache_key,
     decode_cache_entry,
     encode_cache_entry,
 )
-from qoslint.rendering.secret_references import RenderInputs
+from qoslint.rendering.caching.secret_references import RenderInputs
+from qoslint.rendering.context import RenderContext
+from qoslint.rendering.post_rendering import parse_output
 from qoslint.rendering.shared_renders import RenderKey, SharedRenders
 from qoslint.source.document import Document, InvalidDocument, SourceMap
 from qoslint.source.files.attributes import has_git_crypt

@@ -7,7 +7,7 @@ import pytest
 
 from qoslint.renderers.records import Overlay
 from qoslint.renderers.target import RenderTarget
-from qoslint.rendering.secret_references import RenderInputs, hide_document
+from qoslint.rendering.caching.secret_references import RenderInputs, hide_document
 
 FILE = 'user: it\'s me\nlist:\n- "quoted \\ text"\t\U0001f680\r\nlong: first second third\n'
 ENCODED = base64.b64encode(FILE.encode()).decode()

@@ -20,7 +20,7 @@ from qoslint.renderers.kustomize.kustomization import merge_additions
 from qoslint.renderers.parsing import ResourceId, get_resource_id
 from qoslint.renderers.records import Overlay
 from qoslint.renderers.target import RenderTarget
-from qoslint.rendering.location_cache import CachedSourceMap
+from qoslint.rendering.caching.location_cache import CachedSourceMap
 from qoslint.source.document import Document
 
 _MARKER_PREFIX = "qoslint-selector-"

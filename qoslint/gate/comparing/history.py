@@ -21,7 +21,7 @@ from qoslint.discovery.targets import TargetStatus
 from qoslint.engine.runner import Violation
 from qoslint.gate.comparing.broken_files import add_broken_files
 from qoslint.gate.comparing.files import ChangedFiles
-from qoslint.project.error_evidence import find_subject_document
+from qoslint.project.evidence.error_evidence import find_subject_document
 from qoslint.project.selection.types import TargetName, get_route, name_target
 from qoslint.project.state import ProjectState
 from qoslint.renderers.parsing import get_resource_id

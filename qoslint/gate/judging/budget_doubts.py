@@ -14,7 +14,7 @@ from qoslint.core.results.doubts import Doubt, DoubtKind
 from qoslint.core.results.findings import Severity
 from qoslint.core.results.verdicts import Evidence, Fault, decide
 from qoslint.gate.comparing.comparison import ComparedRevisions
-from qoslint.project.error_evidence import ErrorEvidence
+from qoslint.project.evidence.error_evidence import ErrorEvidence
 from qoslint.project.selection.types import identify_deployment, is_suspended
 from qoslint.source.document import Document
 

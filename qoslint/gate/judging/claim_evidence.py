@@ -32,7 +32,7 @@ from qoslint.engine.runner import Violation
 from qoslint.gate.comparing.comparison import ComparedRevisions
 from qoslint.gate.comparing.gaps import build_unread_test
 from qoslint.k8s.gocompat.integers import MAX_INT32
-from qoslint.project.error_evidence import ErrorEvidence
+from qoslint.project.evidence.error_evidence import ErrorEvidence
 
 
 class _Series(NamedTuple):

@@ -38,7 +38,7 @@ from qoslint.gate.comparing.files import iter_enclosing_lines
 from qoslint.gate.comparing.lost_settings import iter_changed_settings, locate_former_settings
 from qoslint.gate.comparing.written_values import FileValues, compare_texts, is_same_setting
 from qoslint.project.check import RuleRun
-from qoslint.project.error_evidence import ErrorEvidence, find_subject_document
+from qoslint.project.evidence.error_evidence import ErrorEvidence, find_subject_document
 from qoslint.project.selection.types import name_target
 from qoslint.renderers.parsing import has_setting, is_setting_path
 from qoslint.source.document import Document

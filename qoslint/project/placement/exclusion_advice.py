@@ -17,7 +17,7 @@ from qoslint.core.results.findings import Notice, NoticeKind, Severity
 from qoslint.core.results.verdicts import DeploymentStatus
 from qoslint.discovery.targets import Plan
 from qoslint.engine.runner import Violation
-from qoslint.project.error_evidence import find_subject_document
+from qoslint.project.evidence.error_evidence import find_subject_document
 from qoslint.project.placement.entries import ConfigEntries
 from qoslint.project.placement.readers import Readers, get_source, is_build_file
 from qoslint.project.selection.types import get_route

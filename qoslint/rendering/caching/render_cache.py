@@ -48,15 +48,15 @@ from qoslint.renderers.target import (
     RenderResult,
     RenderTarget,
 )
-from qoslint.rendering.checkout import CopyLimitError
-from qoslint.rendering.context import RenderContext
-from qoslint.rendering.passed_values import has_secret_values
-from qoslint.rendering.secret_references import (
+from qoslint.rendering.caching.passed_values import has_secret_values
+from qoslint.rendering.caching.secret_references import (
     RenderInputs,
     drop_ca_bundles,
     hide_secrets,
     restore_secrets,
 )
+from qoslint.rendering.checkout import CopyLimitError
+from qoslint.rendering.context import RenderContext
 from qoslint.source.document import (
     Document,
     RemoteDependency,

@@ -26,7 +26,7 @@ from typing import NamedTuple
 
 from qoslint.renderers.kustomize.inputs import TextReader
 from qoslint.renderers.target import InputRange, RenderedText, RenderOutput, RenderTarget
-from qoslint.rendering.passed_values import format_passed_values
+from qoslint.rendering.caching.passed_values import format_passed_values
 
 _PREFIX = "qoslint-secret-"
 _REFERENCE = re.compile(rf"{_PREFIX}(\d+)-")

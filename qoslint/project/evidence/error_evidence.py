@@ -18,7 +18,7 @@ from qoslint.core.span import LineIndex, get_at_path
 from qoslint.discovery.inference.deployment_status import DeploymentStatuses
 from qoslint.engine.kinds import Input
 from qoslint.engine.runner import Violation
-from qoslint.project.guessed_layers import GuessedLayers
+from qoslint.project.evidence.guessed_layers import GuessedLayers
 from qoslint.project.selection.footprint import collect_context_paths
 from qoslint.project.selection.types import TargetName, get_route, name_target
 from qoslint.project.state import ProjectState

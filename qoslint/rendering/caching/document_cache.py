@@ -14,8 +14,8 @@ from qoslint.core.fields import as_mapping, get_field
 from qoslint.core.system.cache import Cache
 from qoslint.renderers.secrets import iter_scalars
 from qoslint.renderers.target import RedactedDocument, RenderedText, RenderOutput
-from qoslint.rendering.render_cache import join_documents
-from qoslint.rendering.secret_references import RenderInputs, hide_document
+from qoslint.rendering.caching.render_cache import join_documents
+from qoslint.rendering.caching.secret_references import RenderInputs, hide_document
 from qoslint.source.document import load_yaml_cached, try_load_yaml
 from qoslint.source.syntax.stream import split_documents
 

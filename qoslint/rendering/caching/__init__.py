@@ -1,0 +1,1 @@
+"""What the cache holds of a render, and how it keeps private data out."""

@@ -7,16 +7,16 @@ again on the pods that Helm 3 renders. If it finds nothing there, the problem ge
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.admission.what_if import TemplateEdit, admit_with_edits
-from qoslint.cluster.manifests.workloads import Workload
+from qoslint.cluster.admission.what_if import admit_with_edits
+from qoslint.core.fields import as_mapping
 from qoslint.core.results.doubts import Doubt, DoubtKind
 from qoslint.core.results.findings import BuiltinProblem, Severity
-from qoslint.core.span import get_at_path, walk_fields
+from qoslint.core.span import walk_fields
 from qoslint.engine.kinds import Input
 from qoslint.engine.registry import Rule
 from qoslint.engine.runner import BoundProblem
@@ -24,7 +24,7 @@ from qoslint.eviction.workload_rank import replace_workload
 from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
 from qoslint.renderers.helm.values import merge_layers
-from qoslint.renderers.parsing import ResourceId, get_resource_id, is_setting_path
+from qoslint.renderers.parsing import ResourceId, get_resource_id
 from qoslint.renderers.records import ChartSpec
 
 _IGNORED_NULL = Doubt(
@@ -95,22 +95,14 @@ def _apply_nulls(
     edited = cluster
     for evaluated in cluster.workloads:
         workload = evaluated.workload
-        document = workload.object.document
-        other = render(name_target(document)).get(get_resource_id(document.data))
-        if other and (edits := list(_iter_differences(workload, other))):
-            after = admit_with_edits(workload, edits, cluster.cluster)
+        obj = workload.object
+        data = as_mapping(render(name_target(obj.document)).get(get_resource_id(obj.data)))
+        if not data or data == obj.data:
+            continue
+        if other := cluster.cluster.rebuild_workload(workload, data):
+            after = admit_with_edits(other, (), cluster.cluster)
             edited = replace_workload(evaluated, after, edited)
     return edited
-
-
-def _iter_differences(workload: Workload, other: object) -> Iterator[TemplateEdit]:
-    if workload.built:
-        return  # An operator builds the pod, so the object has no PodSpec to compare.
-    for path, value in walk_fields(workload.pod_spec):
-        if is_setting_path(path):
-            new = get_at_path(other, (*workload.spec_path, *path))
-            if new != value:
-                yield TemplateEdit(path, None if new is None else str(new))
 
 
 def _render_with_nulls(state: ProjectState, name: TargetName) -> Mapping[ResourceId, object]:

@@ -143,6 +143,23 @@ def test_a_null_in_values_files_applies_to_the_chart_itself(repository):
     assert find_limit(repository) is None
 
 
+PROMETHEUS = """\
+apiVersion: monitoring.coreos.com/v1
+kind: Prometheus
+metadata: {name: db}
+spec: {resources: {{ toJson .Values.server.resources }} }
+"""
+
+
+@pytest.mark.parametrize(("memory", "errors"), [(None, []), ("2Gi", ["QOS201"])])
+def test_an_ignored_null_is_no_error_for_the_pod_of_an_operator(repository, memory, errors):
+    resources = {"requests": {"memory": "3Gi"}, "limits": {"memory": memory}}
+    files = WRAPPER | chart("web/charts/db", template=PROMETHEUS, values=DEFAULTS)
+    files |= build_release() | {PROD: json.dumps({"db": {"server": {"resources": resources}}})}
+    assert check(repository, files)[1] == errors
+    assert "QOS201" in [item.rule for item in repository.check().findings]
+
+
 def test_an_ignored_null_hides_no_misplaced_value(repository):
     values = {"db": NULL["db"] | {"resources": {"requests": {"cpu": "1"}}}}
     advice, _ = check(repository, WRAPPER | build_release() | {PROD: json.dumps(values)})

@@ -120,7 +120,7 @@ def build_kind_filter(kinds: KindRegistry, clusters: Sequence[ClusterSpec]) -> K
             keywords, data_keys = keywords | {source.config_map}, data_keys | {VALUES_KEY}
         elif source.chart:
             keywords |= {source.kind}
-    return KindFilter(names, known, keywords, data_keys)
+    return KindFilter(names, known, keywords, data_keys, kinds.data_lookups)
 
 
 def list_context_kinds(kinds: KindRegistry, clusters: Iterable[ClusterSpec]) -> frozenset[str]:

@@ -23,6 +23,7 @@ _SYNC_OPTIONS = "argocd.argoproj.io/sync-options"
 _ARGO_HOOK = "argocd.argoproj.io/hook"
 _ARGO_PHASES = frozenset({"PreSync", "Sync", "PostSync", "SyncFail", "PreDelete", "PostDelete"})
 _HELM_HOOK = "helm.sh/hook"
+HOOK_ANNOTATIONS = frozenset({_ARGO_HOOK, _HELM_HOOK})
 _SUPPORTED_HELM_HOOKS = frozenset(
     {
         "crd-install",
@@ -38,7 +39,7 @@ _SUPPORTED_HELM_HOOKS = frozenset(
 
 def _is_skipped_by_argocd(annotations: Fields) -> bool:
     """Mirror `pkg/sync/hook/hook.go` of gitops-engine: a hook without a phase never runs."""
-    if _ARGO_HOOK not in annotations and _HELM_HOOK not in annotations:
+    if HOOK_ANNOTATIONS.isdisjoint(annotations):
         return False
     own, helm = _split_list(annotations.get(_ARGO_HOOK)), _split_list(annotations.get(_HELM_HOOK))
     if own & _ARGO_PHASES:

@@ -259,3 +259,39 @@ def test_heap_size_from_a_variable_counts_beside_a_config_map_that_flux_reads(re
     repository.write(build_substituted(resources))
     findings = assert_second_run_is_cached(run).report.findings
     assert any(item.rule == "QOS504" and "-Xmx1g" in item.message for item in findings)
+
+
+def add_objects(text):
+    resources = format_kustomization(["web.yaml", "sizes.yaml", "more.yaml"])
+    return build_written() | {"app/kustomization.yaml": resources, "app/more.yaml": text}
+
+
+def test_operator_reads_its_config_map_beside_one_that_flux_reads(repository, run):
+    spec = {"teamId": "a", "numberOfInstances": 1}
+    database = dump_object("acid.zalan.do/v1", "postgresql", "db", "shop", spec=spec)
+    settings = format_config_map("postgres-operator", "shop", {"default_memory_limit": "4Gi"})
+    repository.write(add_objects(f"{database}---\n{settings}"))
+    assert "4Gi" in list_memory_limits(assert_second_run_is_cached(run, Project.facts))
+
+
+@pytest.mark.parametrize("lookup", ["config(spec.sizes)", "lookup('ConfigMap', spec.sizes)"])
+def test_model_finds_a_config_map_by_a_computed_name(repository, run, lookup):
+    container = {"name": "cache", "resources": {"limits": {"memory": f"={lookup}.data.memory"}}}
+    roles = [{"spec": {"containers": [container]}}]
+    kinds = [{"groups": ["example.com"], "kinds": ["Cache"], "roles": roles}]
+    cache = dump_object("example.com/v1", "Cache", "cache", "shop", spec={"sizes": "large"})
+    settings = format_config_map("large", "shop", {"memory": "4Gi"})
+    files = add_objects(f"{cache}---\n{settings}")
+    files[".qoslint.yaml"] += f"\nkinds: {json.dumps(kinds)}"
+    repository.write(files)
+    assert "4Gi" in list_memory_limits(assert_second_run_is_cached(run, Project.facts))
+
+
+@pytest.mark.parametrize(("annotation", "is_counted"), [("helm.sh/hook", False), ("phase", True)])
+def test_config_map_of_a_hook_takes_no_room_in_a_quota(repository, run, annotation, is_counted):
+    config_map = json.loads(format_config_map("migration", "shop", {"MODE": "first"}))
+    config_map["metadata"]["annotations"] = {annotation: "pre-install"}
+    quota = dump_object("v1", "ResourceQuota", "team", "shop", spec={"hard": {"configmaps": "1"}})
+    repository.write(add_objects(quota) | {"charts/web/templates/cm.yaml": json.dumps(config_map)})
+    findings = assert_second_run_is_cached(run).report.findings
+    assert any(item.rule == "QOS803" for item in findings) is is_counted

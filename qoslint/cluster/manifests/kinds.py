@@ -48,6 +48,11 @@ _LOOKUP_PATTERNS = (
     r"lookup\('(\w+)[^)]*True\)",
 )
 """Match the texts by which an operator model finds an object in any namespace."""
+_DATA_LOOKUP = (
+    r"(?:config\(|(?:search|lookup|objects)\(\W+(?:ConfigMap|Secret)\W*?[,)] ?)"
+    r"(?:'([^']+)'[,)])?"
+)
+"""Matches the text by which a model finds a ConfigMap or Secret, or "" if it computes that."""
 _RELEASE_LOOKUP = r"release\('([^']+', '[^']+)'\)"
 _LOCAL_LOOKUP = r"(?:lookup\('|search\('(?![^']*', '))(\w+)"
 """Matches the kind of any other object that a model looks for."""
@@ -198,6 +203,11 @@ class KindRegistry:
     def data_keys(self) -> frozenset[str]:
         """The keys that operator models may read in the data of a ConfigMap, among other names."""
         return self._search_models((r"\.data\.(\w+)", r"\['([\w.-]+)'\]"))
+
+    @functools.cached_property
+    def data_lookups(self) -> frozenset[str]:
+        """Texts of which a ConfigMap or Secret contains one if an operator model can find it."""
+        return self._search_models([_DATA_LOOKUP])
 
     def _search_models(self, patterns: Iterable[str]) -> frozenset[str]:
         models = json.dumps([[kind.roles, dict(kind.variables)] for kind in self.table.values()])

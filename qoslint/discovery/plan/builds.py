@@ -446,7 +446,10 @@ def _list_wanted_documents(
     return tuple(
         item
         for item in redacted
-        if item.objects & names or item.is_operator_config or item.depends_on_variables
+        if item.objects & names
+        or item.is_operator_config
+        or item.may_be_looked_up
+        or item.depends_on_variables
     )
 
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 import hashlib
 import json
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import astuple
 from functools import lru_cache
 from itertools import chain
@@ -23,6 +23,7 @@ from qoslint.core.results.findings import Location, Notice, NoticeKind
 from qoslint.core.serialization import compute_digest, decode_record, encode_record, register_types
 from qoslint.core.span import walk_fields
 from qoslint.core.system.cache import CachedJson
+from qoslint.gitops.applying import HOOK_ANNOTATIONS
 from qoslint.gitops.argocd.clusters import read_cluster_secret, redact_cluster_secret
 from qoslint.gitops.objects import DATA_KINDS
 from qoslint.renderers.errors import Blank, HelmCause, RenderError
@@ -339,6 +340,7 @@ class _Redactor:
                 item.number,
                 frozenset(names),
                 is_operator_config=any(map(self._kind_filter.is_operator_config, objects)),
+                may_be_looked_up=any(word in item.text for word in self._kind_filter.data_lookups),
                 depends_on_variables=bool(substituted) and self._is_altered(objects, substituted),
                 digest=compute_digest(parsed) if get_kind(parsed) == "ConfigMap" else "",
             )
@@ -414,10 +416,13 @@ def _strip_data(value: object, heap_keys: Set[str]) -> object:
 def _reduce_object(obj: Fields, heap_keys: Set[str]) -> Fields:
     """Keep an object's identity, and a ConfigMap's heap settings and keys with pod settings."""
 
-    def select(fields: object) -> dict[str, str]:
-        return {key: item for key, item in as_string_map(fields).items() if key in _IDENTITY_FIELDS}
+    def select(fields: object, keys: Container[str]) -> dict[str, object]:
+        return {key: item for key, item in as_string_map(fields).items() if key in keys}
 
-    reduced: dict[str, object] = {**select(obj), "metadata": select(obj.get("metadata"))}
+    metadata = select(obj.get("metadata"), _IDENTITY_FIELDS)
+    if hooks := select(get_field(obj, "metadata", "annotations"), HOOK_ANNOTATIONS):
+        metadata["annotations"] = hooks  # A quota counts only the objects that last.
+    reduced = {**select(obj, _IDENTITY_FIELDS), "metadata": metadata}
     if get_kind(obj) != "ConfigMap":
         return reduced
     settings = read_heap_settings(obj) if heap_keys else {}

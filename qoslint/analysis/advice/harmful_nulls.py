@@ -6,7 +6,7 @@ LimitRange adds a lower one. Without its default request, a pod requests as much
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from operator import attrgetter
 
@@ -21,6 +21,7 @@ from qoslint.core.span import FieldPath, get_at_path
 from qoslint.discovery.result import UnreadValue
 from qoslint.eviction.workload_rank import replace_workload
 from qoslint.renderers.helm.value_use.suggestions import find_amount_field, is_container_amount
+from qoslint.renderers.records import UnreadKey
 from qoslint.usage.sizing import index_resources
 
 
@@ -52,16 +53,12 @@ def _try_admission(value: UnreadValue, clusters: Sequence[EvaluatedCluster]) -> 
 def _explain_harm(
     value: UnreadValue, nulls: Sequence[FieldPath], clusters: Iterable[EvaluatedCluster]
 ) -> str:
-    removed = {}
-    for key, amount in value.unread.kept:
-        if is_container_amount(key) and any(key[: len(null)] == null for null in nulls):
-            removed[find_amount_field(key)] = amount
     for cluster in clusters:
         edited = cluster  # The edits add up, because the workloads may share a quota.
         for evaluated in cluster.workloads:
             if evaluated.rejections or not _is_rendered_by(evaluated, value):
                 continue
-            if edits := list(_iter_removals(evaluated, removed, value.unread.other_containers)):
+            if edits := list(_iter_removals(evaluated, value.unread, nulls)):
                 after = admit_with_edits(evaluated.workload, edits, cluster.cluster)
                 for item in after.rejections:
                     return f"{item.cause_name or 'Kubernetes'} would reject {evaluated.label}"
@@ -92,15 +89,30 @@ def _is_rendered_by(evaluated: EvaluatedWorkload, value: UnreadValue) -> bool:
 
 
 def _iter_removals(
-    evaluated: EvaluatedWorkload, removed: dict[FieldPath, str], others: Container[tuple[str, str]]
+    evaluated: EvaluatedWorkload, unread: UnreadKey, nulls: Sequence[FieldPath]
 ) -> Iterator[TemplateEdit]:
-    """Remove the defaults from each container that has all of them, unless it is among `others`.
+    """Remove the amounts below the nulls from each container that has all the defaults among them.
 
     The containers that get the defaults have no reliable name, since a post-renderer can change it.
     """
+    defaults = _select_amounts(unread.kept, nulls)
+    removed = defaults | _select_amounts(unread.kept_earlier, nulls)
     for path, container in iter_authored_containers(evaluated.workload.pod_spec):
-        if (evaluated.workload.object.name, container.get("name")) in others:
+        if (evaluated.workload.object.name, container.get("name")) in unread.other_containers:
             continue
         written = {field: str(get_at_path(container, ("resources", *field))) for field in removed}
-        if written == removed:
-            yield from (TemplateEdit((*path, "resources", *field), None) for field in removed)
+        if defaults.items() <= written.items():
+            for field, amount in removed.items():
+                if amount in (written[field], ""):  # Any other amount has another source.
+                    yield TemplateEdit((*path, "resources", *field), None)
+
+
+def _select_amounts(
+    amounts: Iterable[tuple[FieldPath, str]], nulls: Sequence[FieldPath]
+) -> dict[FieldPath, str]:
+    """Return the amounts that the nulls remove, by their field of `resources`."""
+    selected = {}
+    for key, amount in amounts:
+        if is_container_amount(key) and any(key[: len(null)] == null for null in nulls):
+            selected[find_amount_field(key)] = amount
+    return selected

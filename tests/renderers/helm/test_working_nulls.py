@@ -220,3 +220,34 @@ def test_a_null_is_advised_if_a_limit_range_raises_the_limit(repository):
     assert "write `null`" in advice
     assert check(repository, {PROD: EMPTY.replace("{}", "null")}) == ([], [])
     assert find_limit(repository) == "4Gi"
+
+
+def layer_values(earlier, hard):
+    files = add_context("ResourceQuota", f"{{hard: {hard}}}")
+    return files | {
+        "web/values.yaml": DEFAULTS.replace("limits: {", "limits: {cpu: 1, "),
+        "web/values-common.yaml": EMPTY.replace("{}", earlier),
+        PROD: EMPTY,
+    }
+
+
+@pytest.mark.parametrize(
+    ("hard", "expected", "errors"),
+    [("{limits.memory: 8Gi}", "would reject Pod", ["QOS802"]), ("{pods: 9}", "write `null`", [])],
+)
+def test_a_null_also_removes_what_earlier_values_set(repository, hard, expected, errors):
+    report = repository.write(layer_values("{memory: 3Gi}", hard)).check()
+    [finding] = [item for item in report.findings if item.rule == "QOS711"]
+    assert finding.message.endswith("default `cpu: 1`, and `memory: 3Gi` from earlier values.")
+    assert expected in finding.help
+    assert check(repository, {PROD: EMPTY.replace("{}", "null")}) == ([], errors)
+
+
+def test_an_earlier_value_is_shown_only_if_it_is_a_quantity(repository):
+    report = repository.write(layer_values("{memory: 3Gi hunter2}", "{pods: 9}")).check()
+    [finding] = [item for item in report.findings if item.rule == "QOS711"]
+    assert finding.message.endswith("and `memory` from earlier values.")
+
+
+def test_an_earlier_value_without_a_default_beside_it_is_not_reported(repository):
+    assert check(repository, layer_values("{cpu: 2, memory: 3Gi}", "{pods: 9}")) == ([], [])

@@ -12,11 +12,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import as_mapping
 from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
+from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
 from qoslint.renderers.helm.rendering import collect_templates
 from qoslint.renderers.helm.resource_settings import RESOURCE_SECTIONS, is_resources_key
 from qoslint.renderers.helm.scopes import find_scope
@@ -38,8 +39,17 @@ from qoslint.renderers.helm.values import (
 )
 from qoslint.renderers.records import ChartSpec, UnreadKey, ValuesLayer
 
-SurvivingDefaults: TypeAlias = Mapping[FieldPath, Sequence[FieldPath]]
-"""For the key of each empty mapping, the keys of the default amounts below it."""
+
+class SurvivingKeys(NamedTuple):
+    """The keys of the amounts below an empty mapping. A null in its place removes all of them."""
+
+    defaults: Sequence[FieldPath]
+    earlier: Sequence[FieldPath]
+    """Those that earlier values set. They are no reason for a finding."""
+
+
+SurvivingDefaults: TypeAlias = Mapping[FieldPath, SurvivingKeys]
+"""The amounts below each empty mapping that keeps a default, by the key of the mapping."""
 
 
 def list_empty_mappings(
@@ -86,13 +96,19 @@ def _has_key(values: HelmValues, prefix: FieldPath, key: FieldPath) -> bool:
 def find_surviving_defaults(
     mappings: Iterable[FieldPath], merged: HelmValues, defaults: HelmValues
 ) -> SurvivingDefaults:
-    """Return the amounts below each empty mapping that the release has from `defaults`."""
-    surviving: dict[FieldPath, list[FieldPath]] = {}
+    """Return the amounts below each empty mapping, if the release has one from `defaults`."""
+    surviving = {}
     for mapping in mappings:
+        default_keys, earlier_keys = [], []
         for key, value in walk_fields(get_at_path(merged, mapping), mapping):
-            is_amount = is_container_amount(key) and isinstance(value, str | int | float)
-            if is_amount and value and get_at_path(defaults, key) == value:
-                surviving.setdefault(mapping, []).append(key)
+            if not (value and is_container_amount(key) and isinstance(value, str | int | float)):
+                continue
+            if get_at_path(defaults, key) == value:
+                default_keys.append(key)
+            else:
+                earlier_keys.append(key)
+        if default_keys:
+            surviving[mapping] = SurvivingKeys(default_keys, earlier_keys)
     return surviving
 
 
@@ -103,7 +119,9 @@ def confirm_kept_defaults(
 
     `is_validated` says whether the release's deployer applies the chart's schema.
     """
-    replacements = create_sentinels(loaded.merged, chain(*surviving.values()))
+    default_keys = [key for keys in surviving.values() for key in keys.defaults]
+    earlier_keys = [key for keys in surviving.values() for key in keys.earlier]
+    replacements = create_sentinels(loaded.merged, [*default_keys, *earlier_keys])
     renders = yield from loaded.render_sentinels(replacements)
     outputs = [collect_templates(loaded.prepared, render.templates) for render in renders]
     templates = list(chain(*outputs))
@@ -111,18 +129,29 @@ def confirm_kept_defaults(
     in_pods = {item.key: item for item in replacements if item.token in tokens}
     confirmed = []
     for mapping, keys in surviving.items():
-        if kept := [in_pods[key] for key in keys if key in in_pods]:
+        if kept := [in_pods[key] for key in keys.defaults if key in in_pods]:
+            earlier = [in_pods[key] for key in keys.earlier if key in in_pods]
             scope, _ = find_scope(loaded.prepared.tree, mapping)
             item = UnreadKey(
                 mapping,
                 mapping,
                 kept=tuple((item.key, str(item.original)) for item in kept),
+                kept_earlier=tuple((item.key, _format_amount(item.original)) for item in earlier),
                 other_containers=list_other_containers(loaded, templates, kept),
                 is_for_subchart=bool(scope),
                 other_keys=tuple(_iter_other_keys(loaded.merged, mapping)),
             )
             confirmed.append(_add_nulls(item))
     return (yield from keep_working_nulls(loaded, confirmed, is_validated=is_validated))
+
+
+def _format_amount(value: object) -> str:
+    """Return "" for anything but a quantity, because the values may come from a Secret."""
+    try:
+        quantity_from_json(value)
+    except QuantityError:
+        return ""
+    return str(value)
 
 
 def _add_nulls(mapping: UnreadKey) -> UnreadKey:

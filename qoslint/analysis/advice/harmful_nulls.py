@@ -2,13 +2,17 @@
 
 A chart may render well without its default limit, while a ResourceQuota requires a limit, or a
 LimitRange adds a lower one. Without its default request, a pod requests as much as its limit.
+
+A user follows all the advice, and one line can reach several releases. So the null of a line is
+tried in all its releases at once: first alone, and then on top of those of the lines before it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from operator import attrgetter
+from typing import NamedTuple
 
 from qoslint.analysis.protection import find_harm
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -17,6 +21,7 @@ from qoslint.cluster.admission.what_if import TemplateEdit, admit_with_edits
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.manifests.objects import iter_authored_containers
 from qoslint.core.grouping import group_by
+from qoslint.core.results.findings import Location
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.discovery.result import UnreadValue
 from qoslint.eviction.workload_rank import replace_workload
@@ -25,48 +30,86 @@ from qoslint.renderers.records import UnreadKey
 from qoslint.usage.sizing import index_resources
 
 
+class _Trial(NamedTuple):
+    """The clusters after some edits, or None if the edits do not work."""
+
+    clusters: Sequence[EvaluatedCluster] | None
+    failure: str = ""
+    """See `UnreadKey.null_failure`."""
+
+
 def drop_harmful_nulls(
     values: Sequence[UnreadValue], clusters: Sequence[EvaluatedCluster]
 ) -> Iterator[UnreadValue]:
     """Yield the values, without the nulls that do not work for every release that reads them."""
-    tried = [_try_admission(value, clusters) for value in values]
-    by_line = group_by((value for value in tried if value.unread.kept), attrgetter("location"))
-    for value in tried:
+    by_line = group_by((value for value in values if value.unread.kept), attrgetter("location"))
+    trials: dict[Location, tuple[_Trial, _Trial]] = {}
+    edited = clusters
+    for location in sorted(by_line):
+        whole = _try_line(by_line[location], attrgetter("nulls"), clusters, edited)
+        limits = _try_line(by_line[location], attrgetter("limit_nulls"), clusters, edited)
+        trials[location] = whole, limits
+        edited = whole.clusters or limits.clusters or edited
+    for value in values:
         unread = value.unread
-        for other in by_line.get(value.location, ()):
-            if unread.nulls and not other.unread.nulls:
-                unread = unread._replace(nulls=(), null_failure=other.unread.null_failure)
-            if not other.unread.limit_nulls:
+        if value.location in trials:
+            whole, limits = trials[value.location]
+            if unread.nulls and whole.clusters is None:
+                unread = unread._replace(nulls=(), null_failure=whole.failure)
+            if limits.clusters is None:
                 unread = unread._replace(limit_nulls=())
         yield replace(value, unread=unread)
 
 
-def _try_admission(value: UnreadValue, clusters: Sequence[EvaluatedCluster]) -> UnreadValue:
-    unread = value.unread
-    if unread.limit_nulls and _explain_harm(value, unread.limit_nulls, clusters):
-        unread = unread._replace(limit_nulls=())
-    if unread.nulls and (harm := _explain_harm(value, unread.nulls, clusters)):
-        unread = unread._replace(nulls=(), null_failure=harm)
-    return replace(value, unread=unread)
+def _try_line(
+    line: Sequence[UnreadValue],
+    get_nulls: Callable[[UnreadKey], Sequence[FieldPath]],
+    clusters: Sequence[EvaluatedCluster],
+    edited: Sequence[EvaluatedCluster],
+) -> _Trial:
+    """Try the nulls of one line in `clusters`, and in `edited`, which have the earlier nulls."""
+    for value in line:
+        if not get_nulls(value.unread):
+            return _Trial(None, value.unread.null_failure)
+
+    def iter_edits(evaluated: EvaluatedWorkload) -> Iterator[TemplateEdit]:
+        for value in line:
+            if _is_rendered_by(evaluated, value):
+                yield from _iter_removals(evaluated, value.unread, get_nulls(value.unread))
+
+    alone = _try_edits(iter_edits, clusters)
+    if alone.failure or edited is clusters:
+        return alone
+    together = _try_edits(iter_edits, edited)
+    if together.failure:
+        return _Trial(None, f"{together.failure} once you write the other advised nulls")
+    return together
 
 
-def _explain_harm(
-    value: UnreadValue, nulls: Sequence[FieldPath], clusters: Iterable[EvaluatedCluster]
-) -> str:
+def _try_edits(
+    iter_edits: Callable[[EvaluatedWorkload], Iterable[TemplateEdit]],
+    clusters: Iterable[EvaluatedCluster],
+) -> _Trial:
+    results = []
     for cluster in clusters:
         edited = cluster  # The edits add up, because the workloads may share a quota.
         for evaluated in cluster.workloads:
-            if evaluated.rejections or not _is_rendered_by(evaluated, value):
+            if evaluated.rejections or not (edits := list(iter_edits(evaluated))):
                 continue
-            if edits := list(_iter_removals(evaluated, value.unread, nulls)):
-                after = admit_with_edits(evaluated.workload, edits, cluster.cluster)
-                for item in after.rejections:
-                    return f"{item.cause_name or 'Kubernetes'} would reject {evaluated.label}"
-                harm = find_harm(evaluated, after, edited) or _find_lower_limit(evaluated, after)
-                if harm:
-                    return harm
-                edited = replace_workload(evaluated, after, edited)
-    return ""
+            after = admit_with_edits(evaluated.workload, edits, cluster.cluster)
+            if harm := _explain_harm(evaluated, after, edited):
+                return _Trial(None, harm)
+            edited = replace_workload(evaluated, after, edited)
+        results.append(edited)
+    return _Trial(results)
+
+
+def _explain_harm(
+    before: EvaluatedWorkload, after: EvaluatedWorkload, cluster: EvaluatedCluster
+) -> str:
+    for item in after.rejections:
+        return f"{item.cause_name or 'Kubernetes'} would reject {before.label}"
+    return find_harm(before, after, cluster) or _find_lower_limit(before, after)
 
 
 def _find_lower_limit(before: EvaluatedWorkload, after: EvaluatedWorkload) -> str:

@@ -251,3 +251,35 @@ def test_an_earlier_value_is_shown_only_if_it_is_a_quantity(repository):
 
 def test_an_earlier_value_without_a_default_beside_it_is_not_reported(repository):
     assert check(repository, layer_values("{cpu: 2, memory: 3Gi}", "{pods: 9}")) == ([], [])
+
+
+def test_nulls_that_work_only_alone_are_not_both_advised(repository):
+    files = add_context("ResourceQuota", "{hard: {requests.memory: 8Gi}}")
+    both = "server:\n  resources:\n    limits: {}\n    requests: {}\n"
+    [limits, requests], _ = check(repository, files | {PROD: both})
+    assert "write `null`" in limits
+    assert "would reject Pod default/web-web once you write the other advised nulls" in requests
+    assert "write `null`" not in requests
+
+    [requests], errors = check(repository, {PROD: both.replace("{}", "null", 1)})
+    assert ("write `null`" in requests, errors) == (False, [])
+    assert check(repository, {PROD: both.replace("{}", "null")}) == ([], ["QOS802"])
+
+
+@pytest.mark.parametrize(("quota", "is_advised"), [("3Gi", False), ("4Gi", True)])
+def test_the_releases_of_one_line_share_a_quota(repository, quota, is_advised):
+    release = build_release()["release.yaml"]
+    spec = f"{{hard: {{requests.memory: {quota}}}}}"
+    context = add_context("ResourceQuota", spec)["web/templates/context.yaml"]
+    files = chart(values=DEFAULTS) | {
+        "one.yaml": release,
+        "two.yaml": release.replace('"name": "web"', '"name": "two"'),
+        "quota.yaml": context.replace("name: team", "name: team, namespace: shop"),
+    }
+    empty = EMPTY.replace("limits", "requests")
+    [advice], _ = check(repository, files | {PROD: empty})
+    assert ("write `null`" in advice) is is_advised
+    assert ("would need 4Gi" in advice) is not is_advised
+
+    report = repository.write({PROD: empty.replace("{}", "null")}).check()
+    assert any(item.rule == "QOS803" for item in report.findings) is not is_advised

@@ -124,6 +124,8 @@ class CheckInput:
     unknown_clusters: Mapping[FieldPath, Gap]
     """The names in `expect[].clusters` that the project lacks, by their field."""
     is_whole_project: bool
+    targets: Sequence[TargetStatus]
+    """All targets of the project, whether they are loaded or not."""
     values: Sequence[Document]
     """The Helm values that are not rendered."""
     chart_defaults: Sequence[Document]
@@ -148,6 +150,8 @@ class CriticalPod(NamedTuple):
 
     pod: PodView
     whole: EvaluatedCluster
+    has_unchecked_nodes: bool
+    """Whether the selection leaves out a cluster with nodes that an edit of the pod may reach."""
 
 
 def collect_critical_pods(run: CheckInput) -> Iterator[CheckSubject]:
@@ -156,8 +160,32 @@ def collect_critical_pods(run: CheckInput) -> Iterator[CheckSubject]:
         for evaluation, workloads in cluster.evaluations:
             if (evaluation.effective.pod.priority or 0) >= SYSTEM_CRITICAL_PRIORITY:
                 view = PodView(evaluation.effective, evaluation.kubelets, None, evaluation)
-                affected = tuple(map(_build_affected_object, workloads))
-                yield CheckSubject(CriticalPod(view, cluster.whole or cluster), affected)
+                is_partial = any(_has_unchecked_nodes(run, item) for item in workloads)
+                subject = CriticalPod(view, cluster.whole or cluster, is_partial)
+                yield CheckSubject(subject, tuple(map(_build_affected_object, workloads)))
+
+
+def _has_unchecked_nodes(run: CheckInput, evaluated: EvaluatedWorkload) -> bool:
+    """Return whether a cluster with nodes reads the workload's files, but not in the selection."""
+    if run.is_whole_project or not any(spec.nodes for spec in run.config.clusters):
+        return False
+    files = frozenset(_list_source_files(evaluated))
+    names = set(run.router.find_names(evaluated.workload.object.route))
+    for target in run.targets:
+        if not files.isdisjoint(target.inputs):
+            names |= run.router.find_names(target.route)
+    for item in run.clusters:
+        if any(not files.isdisjoint(_list_source_files(other)) for other in item.workloads):
+            names.discard(item.cluster.name)
+    return any(spec and spec.nodes for spec in map(run.router.find_spec, names))
+
+
+def _list_source_files(evaluated: EvaluatedWorkload) -> Sequence[str]:
+    """Return the manifest of a workload, or else all the files that it is rendered from."""
+    document = evaluated.workload.object.document
+    if rendered := document.source.rendered:
+        return rendered.origins[document.number :][:1] or rendered.inputs or [document.source.path]
+    return [document.source.path]
 
 
 def collect_pods(run: CheckInput) -> Iterator[CheckSubject]:

@@ -27,20 +27,27 @@ if TYPE_CHECKING:
 
 _SCORE_WITHOUT_REQUEST = 999
 """The oom_score_adj of a Burstable container without a memory request, on any node."""
+_UNCHECKED_HELP = (
+    "Clusters that were not checked use the same files. Before you raise the pod's requests to "
+    "its limits, run `qoslint check -v` without paths or `--cluster` to see whether their nodes "
+    "have room."
+)
 
 
 def check_critical_pod(subject: CriticalPod, options: RuleOptions) -> Iterator[Problem]:
     """Report a Burstable pod of critical priority. QOS103 covers BestEffort pods."""
-    pod, whole = subject
+    pod, whole, has_unchecked_nodes = subject
     if worst := _find_highest_score(pod, options["score"]):
         container, score, node = worst
         rooms = _find_missing_room(whole, options["score"]) if whole.kubelets else {}
-        room = rooms.get(pod.effective)
+        advice = _UNCHECKED_HELP if has_unchecked_nodes else ""
+        if room := rooms.get(pod.effective):
+            advice = _suggest_room(room)
         yield Problem(
             container.ref("resources", part=FieldPart.KEY),
             f"{OBJECT} is protected from eviction but not from the OOM killer: container "
             f"{container.name!r} has oom_score_adj {score} on {node}.",
-            help=_suggest_room(room) if room else "",
+            help=advice,
         )
 
 

@@ -146,3 +146,36 @@ def test_missing_room_in_one_cluster_wins_on_a_shared_line(repository):
     assert list_advice(repository) == [""] * 3
     repository.write({name: text.replace(f"{SMALL}, ", "") for name, text in pods.items()})
     assert not {"QOS307", "QOS815"} & {finding.rule for finding in repository.check().findings}
+
+
+@pytest.mark.parametrize(
+    ("selection", "dev_base", "dev_nodes", "advice"),
+    [
+        ("--cluster=prod", "base", profile(2), "were not checked"),
+        ("overlays/prod", "base", profile(2), "were not checked"),
+        ("base", "base", profile(2), "no room"),
+        ("base", "base", profile(8), "Make the pod Guaranteed"),
+        ("--cluster=prod", "copy", profile(2), "Make the pod Guaranteed"),
+        ("--cluster=prod", "base", "", "Make the pod Guaranteed"),
+    ],
+    ids=["cluster", "path", "both", "both with room", "other file", "no nodes"],
+)
+def test_a_selection_advises_no_requests_for_unchecked_nodes(
+    history, selection, dev_base, dev_nodes, advice
+):
+    files, entries = {}, []
+    for name, base, nodes in (("prod", "base", profile(8)), ("dev", dev_base, dev_nodes)):
+        files[f"{base}/dns.yaml"] = critical_pods("dns", cpu=3)["dns.yaml"]
+        files[f"{base}/kustomization.yaml"] = "resources: [dns.yaml]"
+        files[f"overlays/{name}/kustomization.yaml"] = f"resources: [../../{base}]"
+        entries.append(f"{{name: {name}, paths: [overlays/{name}], nodes: [{nodes}]}}")
+    history.commit(files | {".qoslint.yaml": f"clusters: [{', '.join(entries)}]"})
+
+    assert advice in " ".join(history.run("check", "-v", selection).stdout.split())
+
+
+def test_one_cluster_of_a_plain_manifest_gets_no_advice_for_the_others(history):
+    entries = (f"{{name: {name}, paths: [.], nodes: [{profile(8)}]}}" for name in ("prod", "edge"))
+    history.commit(critical_pods("a") | {".qoslint.yaml": f"clusters: [{', '.join(entries)}]"})
+    text = history.run("check", "-v", "--cluster=prod").stdout
+    assert "were not checked use the same files" in " ".join(text.split())

@@ -14,6 +14,7 @@ from dataclasses import replace
 from operator import attrgetter
 from typing import NamedTuple
 
+from qoslint.analysis.advice.raised_requests import explain_crowding
 from qoslint.analysis.protection import find_harm
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -100,6 +101,8 @@ def _try_edits(
             if harm := _explain_harm(evaluated, after, edited):
                 return _Trial(None, harm)
             edited = replace_workload(evaluated, after, edited)
+        if harm := explain_crowding(cluster, edited):
+            return _Trial(None, harm)
         results.append(edited)
     return _Trial(results)
 

@@ -17,6 +17,8 @@ from qoslint.cluster.admission.what_if import admit_with_edits
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.nodes.placement import DAEMON_SET
 from qoslint.eviction.workload_rank import replace_workload
+from qoslint.k8s.api.pod_resources import aggregate_container_requests
+from qoslint.k8s.api.quantity import ZERO
 
 
 class MissingRoom(NamedTuple):
@@ -53,10 +55,24 @@ def find_missing_room(
             raised[after.label] = _RaisedPod(evaluated.effective, resources, is_daemon)
     if not raised:
         return {}
-    found = list(_iter_oversized(whole, edited, raised))
-    if any(kubelet.node.bound for kubelet in whole.kubelets):
-        found += _iter_crowded(whole, edited, raised)
+    found = [*_iter_oversized(whole, edited, raised), *_iter_crowded(whole, edited, raised)]
     return {pod.original: room for pod, room in reversed(found)}  # The first reason counts.
+
+
+def explain_crowding(whole: EvaluatedCluster, edited: EvaluatedCluster) -> str:
+    """Return a clause on why the nodes do not hold the higher requests of `edited`, or "".
+
+    `edited` has the workloads of `whole`, in the same order.
+    """
+    raised = {}
+    for before, after in zip(whole.workloads, edited.workloads, strict=True):
+        if after is not before and before.effective and after.effective:
+            old = aggregate_container_requests(before.effective.pod)
+            new = aggregate_container_requests(after.effective.pod)
+            if resources := frozenset(key for key in new if new[key].exceeds(old.get(key, ZERO))):
+                is_daemon = before.workload.object.kind == DAEMON_SET
+                raised[after.label] = _RaisedPod(before.effective, resources, is_daemon)
+    return next((room.reason for _, room in _iter_crowded(whole, edited, raised)), "")
 
 
 def _iter_oversized(
@@ -84,6 +100,8 @@ def _iter_crowded(
     whole: EvaluatedCluster, edited: EvaluatedCluster, raised: Mapping[str, _RaisedPod]
 ) -> Iterator[tuple[_RaisedPod, MissingRoom]]:
     """Yield the pods that add to an excess, and then those that take the room of a rollout."""
+    if not (raised and any(kubelet.node.bound for kubelet in whole.kubelets)):
+        return
     # Imported here, because only nodes with a count need the sums.
     from qoslint.analysis.budgets.node_problems import describe_excess
     from qoslint.analysis.budgets.nodes import compute_node_loads

@@ -283,3 +283,17 @@ def test_the_releases_of_one_line_share_a_quota(repository, quota, is_advised):
 
     report = repository.write({PROD: empty.replace("{}", "null")}).check()
     assert any(item.rule == "QOS803" for item in report.findings) is not is_advised
+
+
+@pytest.mark.parametrize(("memory", "is_advised"), [("8Gi", False), ("16Gi", True)])
+def test_the_nodes_must_hold_the_requests_that_a_null_raises(repository, memory, is_advised):
+    pods = "---\n".join(TWIN.replace("twin", f"twin-{number}") for number in range(10))
+    nodes = f"nodes: [{{name: small, maxCount: 2, capacity: {{cpu: 4, memory: {memory}}}}}]"
+    files = chart(template=pods, values=DEFAULTS) | {".qoslint.yaml": nodes}
+    empty = EMPTY.replace("limits", "requests")
+    [advice], _ = check(repository, files | {PROD: empty})
+    assert ("write `null`" in advice) is is_advised
+    assert ("could not all run" in advice) is not is_advised
+
+    report = repository.write({PROD: empty.replace("{}", "null")}).check()
+    assert any(item.rule == "QOS815" for item in report.findings) is not is_advised

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from qoslint.analysis.declared_objects import (
@@ -478,11 +479,34 @@ def collect_upgrades(run: CheckInput) -> Iterator[CheckSubject]:
 
 def collect_lost_settings(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield the settings that a change keeps from a pod, and the defaults that it brings back."""
-    for lost in run.change.lost_settings:
+    for lost in _add_removal_harm(list(run.change.lost_settings), run.whole_clusters):
         yield CheckSubject(lost, (_build_affected_object(lost.workload),), lost.location)
     for value in run.change.overridden_values:
         affected = _list_in_clusters(run, value.target, value.target.name)
         yield CheckSubject(value, affected, value.location)
+
+
+def _add_removal_harm(
+    losses: Sequence[LostSettings | RestoredValue], clusters: Sequence[EvaluatedCluster]
+) -> Iterator[LostSettings | RestoredValue]:
+    """Try the removal of each default limit, for all the workloads that one edit would reach."""
+    if not losses:
+        return
+    # Imported here, because few runs need them.
+    from qoslint.analysis.advice.harmful_nulls import explain_removal_harm
+    from qoslint.diff.records import RestoredValue
+
+    get_edit = attrgetter("location", "deleted_from")
+    limits = (lost for lost in losses if isinstance(lost, RestoredValue) and lost.edit.after)
+    harms = {}
+    for edit, items in group_by(limits, get_edit).items():
+        settings = [(item.workload, item.edit.container, item.edit.setting) for item in items]
+        harms[edit] = explain_removal_harm(settings, clusters)
+    for lost in losses:
+        if isinstance(lost, RestoredValue):
+            yield lost._replace(removal_harm=harms.get(get_edit(lost), ""))
+        else:
+            yield lost
 
 
 def _label_object(obj: KubeObject) -> str:

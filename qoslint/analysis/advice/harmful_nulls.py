@@ -14,6 +14,7 @@ from dataclasses import replace
 from operator import attrgetter
 from typing import NamedTuple
 
+from qoslint.analysis.advice.guaranteed_edits import map_authored_blocks
 from qoslint.analysis.advice.raised_requests import explain_crowding
 from qoslint.analysis.protection import find_harm
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -60,6 +61,25 @@ def drop_harmful_nulls(
             if limits.clusters is None:
                 unread = unread._replace(limit_nulls=())
         yield replace(value, unread=unread)
+
+
+def explain_removal_harm(
+    settings: Sequence[tuple[EvaluatedWorkload, str, FieldPath]],
+    clusters: Sequence[EvaluatedCluster],
+) -> str:
+    """Return a clause on the harm that removing all the settings would do, or "".
+
+    Each has its workload, its container ("" for the pod level) and its field of `resources`.
+    """
+
+    def iter_edits(evaluated: EvaluatedWorkload) -> Iterator[TemplateEdit]:
+        for workload, container, field in settings:
+            if workload is evaluated and evaluated.effective:
+                block = map_authored_blocks(evaluated.effective).get(container or None)
+                if block is not None:
+                    yield TemplateEdit((*block, "resources", *field), None)
+
+    return _try_edits(iter_edits, clusters).failure
 
 
 def _try_line(

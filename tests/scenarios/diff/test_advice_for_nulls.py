@@ -116,3 +116,18 @@ def test_one_cluster_of_a_release_gets_no_advice_for_the_others(history):
     history.commit(release)
     assert "were not checked" in " ".join(history.run("check", "--cluster=dev").stdout.split())
     assert "write `null`" in " ".join(history.run("check").stdout.split())
+
+
+@pytest.mark.parametrize(("hard", "status"), [("{limits.memory: 8Gi}", 1), ("{pods: 9}", 0)])
+def test_a_restored_limit_is_removed_only_if_the_quota_allows_it(history, hard, status):
+    limit = EMPTY.replace("{}", "{memory: 3Gi}")
+    history.commit(chart(values=DEFAULTS) | build_quota(hard) | {PROD: limit})
+    history.commit({PROD: "port: 1"})
+
+    text = " ".join(history.run("check", "--since=HEAD~1").stdout.split())
+
+    assert "warning QOS011" in text
+    assert ("Without a limit, ResourceQuota default/q would reject" in text) is bool(status)
+    assert ("to null" in text) is not bool(status)
+    history.commit({PROD: limit.replace("3Gi", "null")})
+    assert history.status("check", "--since=HEAD~2") == status

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from itertools import chain
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from qoslint.analysis.declared_objects import (
@@ -124,6 +125,8 @@ class CheckInput:
     unknown_clusters: Mapping[FieldPath, Gap]
     """The names in `expect[].clusters` that the project lacks, by their field."""
     is_whole_project: bool
+    targets: Sequence[TargetStatus]
+    """All targets of the project, whether they are loaded or not."""
     values: Sequence[Document]
     """The Helm values that are not rendered."""
     chart_defaults: Sequence[Document]
@@ -148,6 +151,8 @@ class CriticalPod(NamedTuple):
 
     pod: PodView
     whole: EvaluatedCluster
+    has_unchecked_nodes: bool
+    """Whether the selection leaves out a cluster with nodes that an edit of the pod may reach."""
 
 
 def collect_critical_pods(run: CheckInput) -> Iterator[CheckSubject]:
@@ -156,8 +161,32 @@ def collect_critical_pods(run: CheckInput) -> Iterator[CheckSubject]:
         for evaluation, workloads in cluster.evaluations:
             if (evaluation.effective.pod.priority or 0) >= SYSTEM_CRITICAL_PRIORITY:
                 view = PodView(evaluation.effective, evaluation.kubelets, None, evaluation)
-                affected = tuple(map(_build_affected_object, workloads))
-                yield CheckSubject(CriticalPod(view, cluster.whole or cluster), affected)
+                is_partial = any(_has_unchecked_nodes(run, item) for item in workloads)
+                subject = CriticalPod(view, cluster.whole or cluster, is_partial)
+                yield CheckSubject(subject, tuple(map(_build_affected_object, workloads)))
+
+
+def _has_unchecked_nodes(run: CheckInput, evaluated: EvaluatedWorkload) -> bool:
+    """Return whether a cluster with nodes reads the workload's files, but not in the selection."""
+    if run.is_whole_project or not any(spec.nodes for spec in run.config.clusters):
+        return False
+    files = frozenset(_list_source_files(evaluated))
+    names = set(run.router.find_names(evaluated.workload.object.route))
+    for target in run.targets:
+        if not files.isdisjoint(target.inputs):
+            names |= run.router.find_names(target.route)
+    for item in run.clusters:
+        if any(not files.isdisjoint(_list_source_files(other)) for other in item.workloads):
+            names.discard(item.cluster.name)
+    return any(spec and spec.nodes for spec in map(run.router.find_spec, names))
+
+
+def _list_source_files(evaluated: EvaluatedWorkload) -> Sequence[str]:
+    """Return the manifest of a workload, or else all the files that it is rendered from."""
+    document = evaluated.workload.object.document
+    if rendered := document.source.rendered:
+        return rendered.origins[document.number :][:1] or rendered.inputs or [document.source.path]
+    return [document.source.path]
 
 
 def collect_pods(run: CheckInput) -> Iterator[CheckSubject]:
@@ -450,11 +479,34 @@ def collect_upgrades(run: CheckInput) -> Iterator[CheckSubject]:
 
 def collect_lost_settings(run: CheckInput) -> Iterator[CheckSubject]:
     """Yield the settings that a change keeps from a pod, and the defaults that it brings back."""
-    for lost in run.change.lost_settings:
+    for lost in _add_removal_harm(list(run.change.lost_settings), run.whole_clusters):
         yield CheckSubject(lost, (_build_affected_object(lost.workload),), lost.location)
     for value in run.change.overridden_values:
         affected = _list_in_clusters(run, value.target, value.target.name)
         yield CheckSubject(value, affected, value.location)
+
+
+def _add_removal_harm(
+    losses: Sequence[LostSettings | RestoredValue], clusters: Sequence[EvaluatedCluster]
+) -> Iterator[LostSettings | RestoredValue]:
+    """Try the removal of each default limit, for all the workloads that one edit would reach."""
+    if not losses:
+        return
+    # Imported here, because few runs need them.
+    from qoslint.analysis.advice.harmful_nulls import explain_removal_harm
+    from qoslint.diff.records import RestoredValue
+
+    get_edit = attrgetter("location", "deleted_from")
+    limits = (lost for lost in losses if isinstance(lost, RestoredValue) and lost.edit.after)
+    harms = {}
+    for edit, items in group_by(limits, get_edit).items():
+        settings = [(item.workload, item.edit.container, item.edit.setting) for item in items]
+        harms[edit] = explain_removal_harm(settings, clusters)
+    for lost in losses:
+        if isinstance(lost, RestoredValue):
+            yield lost._replace(removal_harm=harms.get(get_edit(lost), ""))
+        else:
+            yield lost
 
 
 def _label_object(obj: KubeObject) -> str:

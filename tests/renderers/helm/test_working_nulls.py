@@ -237,3 +237,80 @@ def test_a_null_is_advised_if_a_limit_range_raises_the_limit(repository):
     assert "write `null`" in advice
     assert check(repository, {PROD: EMPTY.replace("{}", "null")}) == ([], [])
     assert find_limit(repository) == "4Gi"
+
+
+def layer_values(earlier, hard):
+    files = add_context("ResourceQuota", f"{{hard: {hard}}}")
+    return files | {
+        "web/values.yaml": DEFAULTS.replace("limits: {", "limits: {cpu: 1, "),
+        "web/values-common.yaml": EMPTY.replace("{}", earlier),
+        PROD: EMPTY,
+    }
+
+
+@pytest.mark.parametrize(
+    ("hard", "expected", "errors"),
+    [("{limits.memory: 8Gi}", "would reject Pod", ["QOS802"]), ("{pods: 9}", "write `null`", [])],
+)
+def test_a_null_also_removes_what_earlier_values_set(repository, hard, expected, errors):
+    report = repository.write(layer_values("{memory: 3Gi}", hard)).check()
+    [finding] = [item for item in report.findings if item.rule == "QOS711"]
+    assert finding.message.endswith("default `cpu: 1`, and `memory: 3Gi` from earlier values.")
+    assert expected in finding.help
+    assert check(repository, {PROD: EMPTY.replace("{}", "null")}) == ([], errors)
+
+
+def test_an_earlier_value_is_shown_only_if_it_is_a_quantity(repository):
+    report = repository.write(layer_values("{memory: 3Gi hunter2}", "{pods: 9}")).check()
+    [finding] = [item for item in report.findings if item.rule == "QOS711"]
+    assert finding.message.endswith("and `memory` from earlier values.")
+
+
+def test_an_earlier_value_without_a_default_beside_it_is_not_reported(repository):
+    assert check(repository, layer_values("{cpu: 2, memory: 3Gi}", "{pods: 9}")) == ([], [])
+
+
+def test_nulls_that_work_only_alone_are_not_both_advised(repository):
+    files = add_context("ResourceQuota", "{hard: {requests.memory: 8Gi}}")
+    both = "server:\n  resources:\n    limits: {}\n    requests: {}\n"
+    [limits, requests], _ = check(repository, files | {PROD: both})
+    assert "write `null`" in limits
+    assert "would reject Pod default/web-web once you write the other advised nulls" in requests
+    assert "write `null`" not in requests
+
+    [requests], errors = check(repository, {PROD: both.replace("{}", "null", 1)})
+    assert ("write `null`" in requests, errors) == (False, [])
+    assert check(repository, {PROD: both.replace("{}", "null")}) == ([], ["QOS802"])
+
+
+@pytest.mark.parametrize(("quota", "is_advised"), [("3Gi", False), ("4Gi", True)])
+def test_the_releases_of_one_line_share_a_quota(repository, quota, is_advised):
+    release = build_release()["release.yaml"]
+    spec = f"{{hard: {{requests.memory: {quota}}}}}"
+    context = add_context("ResourceQuota", spec)["web/templates/context.yaml"]
+    files = chart(values=DEFAULTS) | {
+        "one.yaml": release,
+        "two.yaml": release.replace('"name": "web"', '"name": "two"'),
+        "quota.yaml": context.replace("name: team", "name: team, namespace: shop"),
+    }
+    empty = EMPTY.replace("limits", "requests")
+    [advice], _ = check(repository, files | {PROD: empty})
+    assert ("write `null`" in advice) is is_advised
+    assert ("would need 4Gi" in advice) is not is_advised
+
+    report = repository.write({PROD: empty.replace("{}", "null")}).check()
+    assert any(item.rule == "QOS803" for item in report.findings) is not is_advised
+
+
+@pytest.mark.parametrize(("memory", "is_advised"), [("8Gi", False), ("16Gi", True)])
+def test_the_nodes_must_hold_the_requests_that_a_null_raises(repository, memory, is_advised):
+    pods = "---\n".join(TWIN.replace("twin", f"twin-{number}") for number in range(10))
+    nodes = f"nodes: [{{name: small, maxCount: 2, capacity: {{cpu: 4, memory: {memory}}}}}]"
+    files = chart(template=pods, values=DEFAULTS) | {".qoslint.yaml": nodes}
+    empty = EMPTY.replace("limits", "requests")
+    [advice], _ = check(repository, files | {PROD: empty})
+    assert ("write `null`" in advice) is is_advised
+    assert ("could not all run" in advice) is not is_advised
+
+    report = repository.write({PROD: empty.replace("{}", "null")}).check()
+    assert any(item.rule == "QOS815" for item in report.findings) is not is_advised

@@ -12,10 +12,12 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import filterfalse
 from operator import attrgetter
 from typing import NamedTuple
 
-from qoslint.analysis.budgets.node_shares import count_node_total
+from qoslint.analysis.budgets.loads import Share
+from qoslint.analysis.budgets.node_shares import NodeShare, count_node_total
 from qoslint.analysis.budgets.nodes import (
     BlockedPods,
     ClusterLoads,
@@ -58,6 +60,19 @@ class NodeRoom:
     def last(self) -> ClusterLoads:
         """The loads for the last basis."""
         return self.by_basis[max(self.by_basis)]
+
+    def omit_large_pods(self) -> NodeRoom:
+        """Return the room in which only a proof counts the pods that need a large machine."""
+        if not any(map(_needs_large_machine, self.by_basis[Basis.PROOF].shares)):
+            return self
+        by_basis = dict(self.by_basis)
+        for basis in by_basis.keys() - {Basis.PROOF}:
+            loads = {
+                profiles: load.with_shares(filterfalse(_needs_large_machine, load.shares))
+                for profiles, load in by_basis[basis].loads.items()
+            }
+            by_basis[basis] = ClusterLoads(loads, by_basis[basis].demand)
+        return NodeRoom(by_basis)
 
     @cached_property
     def excesses(self) -> Sequence[Excess]:
@@ -106,6 +121,10 @@ def compute_node_room(whole: EvaluatedCluster, last: Basis) -> NodeRoom:
     else:
         loads = _add_records(room.last, whole)
     return room if loads is None else NodeRoom({**room.by_basis, last: loads})
+
+
+def _needs_large_machine(share: Share) -> bool:
+    return isinstance(share, NodeShare) and share.needs_large_machine
 
 
 def _add_records(loads: ClusterLoads, whole: EvaluatedCluster) -> ClusterLoads | None:

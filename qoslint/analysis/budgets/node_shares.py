@@ -60,6 +60,8 @@ class NodeShare(PodShare):
     """The names of the profiles. A DaemonSet has a pod on each of their nodes."""
     assumed_devices: frozenset[str] = frozenset()
     """The devices for whose lack it cannot use a profile, although the profile does not say so."""
+    needs_large_machine: bool = False
+    """Whether even one of its pods fits only higher in a preset's range, as QOS801 reports."""
 
     @property
     def is_daemon(self) -> bool:
@@ -115,7 +117,9 @@ def count_node_demand(whole: EvaluatedCluster) -> Demand:
     """Return what all lasting pods of a cluster and its context need. Each is a `NodeShare`."""
     written = include_context(whole)
     evaluated = shrink_cluster(written)
-    unschedulable = {item.member.evaluated.workload for item in find_unschedulable(whole)}
+    reported = {item.member.evaluated.workload: item for item in find_unschedulable(whole)}
+    large = {workload for workload, item in reported.items() if item.fits_large_machine}
+    unschedulable = reported.keys() - large
     shares = build_pod_shares(evaluated, _measure_requests)
     found: _Found = {}
     for item in evaluated.workloads:
@@ -128,7 +132,7 @@ def count_node_demand(whole: EvaluatedCluster) -> Demand:
         elif item.workload in unschedulable:
             found[item] = Omission.UNSCHEDULABLE
         else:
-            found[item] = _place_share(shares[item], evaluated)
+            found[item] = _place_share(shares[item], evaluated, is_large=item.workload in large)
     _omit_possible_copies(found, evaluated.cluster)
     _align_definitions(found)
     placed = (share for share in found.values() if isinstance(share, NodeShare))
@@ -179,7 +183,9 @@ def _is_deployed(obj: KubeObject, cluster: Cluster) -> bool:
     return is_named or bool(target and target.is_configured)
 
 
-def _place_share(share: PodShare, cluster: EvaluatedCluster) -> NodeShare | Omission | None:
+def _place_share(
+    share: PodShare, cluster: EvaluatedCluster, *, is_large: bool
+) -> NodeShare | Omission | None:
     """Return the share with its profiles and its exclusive keys; see `PodUsers.find_share`."""
     evaluated, kind = share.evaluated, share.object.kind
     assert evaluated.effective is not None
@@ -211,6 +217,7 @@ def _place_share(share: PodShare, cluster: EvaluatedCluster) -> NodeShare | Omis
     # Nobody asked for KEDA's default maximum.
     if any(get_at_path(item.object.data, item.max_path) is None for item in share.scalers):
         own["max_count"] = share.count
+    own["needs_large_machine"] = is_large
     return NodeShare(**own, profiles=frozenset(profiles), assumed_devices=frozenset(assumed))
 
 

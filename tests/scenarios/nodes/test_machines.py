@@ -7,6 +7,7 @@ import pytest
 from qoslint.k8s.api.quantity import quantity_from_json
 from tests.scenarios.nodes.builders import (
     build_app,
+    build_daemon,
     configure,
     explain_nodes,
     find_shortages,
@@ -92,3 +93,20 @@ def test_baseline_of_a_warning_accepts_no_proof(history):
     assert find_shortages(history, "--baseline=baseline.json") == []
     history.commit(write(build_app("web", 9)))
     assert len(find_shortages(history, "--baseline=baseline.json")) == 1
+
+
+@pytest.mark.parametrize(("memory", "daemons"), [(3900, []), (3700, [build_daemon("a", "200Mi")])])
+def test_pod_that_needs_a_large_machine_is_judged_on_it(history, memory, daemons):
+    def check(replicas):
+        history.commit(
+            configure(SMALL) | write(build_app("web", replicas, f"{memory}Mi"), *daemons)
+        )
+        result = history.run("check", "--select=QOS801,QOS815", "--format=json")
+        return {item["rule"] for item in json.loads(result.stdout)["findings"]}
+
+    assert check(1) == check(2) == {"QOS801"}
+    assert judge_change(history) == []
+    [nodes] = explain_nodes(history)["nodes"]
+    assert [item["needed"] for item in nodes["keys"] if item["key"] == "memory"] == ["7800Mi"]
+    assert check(3) == {"QOS801", "QOS815"}
+    assert judge_change(history) == ["error"]

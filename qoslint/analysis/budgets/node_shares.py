@@ -37,6 +37,7 @@ from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.records import RecordedWorkload
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.nodes.placement import DAEMON_SET, explain_node_mismatch, is_match_assumed
+from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.core.grouping import group_by
 from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import get_at_path
@@ -153,9 +154,15 @@ def count_node_total(whole: EvaluatedCluster) -> Demand | None:
     names = {node.name for node in cluster.nodes}
     if records is None or all(names.isdisjoint(item.pools) for item in records.workloads):
         return None
+    stated = {node.name: _list_resources(node) for node in cluster.nodes}
 
     def measure(record: RecordedWorkload) -> ResourceList | None:
-        return _measure_requests(record.pod, cluster.features) if record.pools else None
+        if not record.pools:
+            return None
+        # The pod ran there, so a device that a profile lacks is only missing from the profile.
+        known = [stated[name] for name in record.pools & stated.keys()]
+        requests = _measure_requests(record.pod, cluster.features)
+        return ResourceList(i for i in requests.items() if all(i[0] in keys for keys in known))
 
     def is_free(item: EvaluatedWorkload) -> bool:
         return not _is_deployed(item.workload.object, cluster)
@@ -163,6 +170,12 @@ def count_node_total(whole: EvaluatedCluster) -> Demand | None:
     workloads = include_context(whole).workloads
     users = RecordedUsers(records.workloads, workloads, measure, is_free, has_namespaces=True)
     return add_recorded_pods(count_node_demand(whole), users, cluster)
+
+
+def _list_resources(node: NodeProfile) -> frozenset[str]:
+    """Return the resources that some node of a profile is known to have."""
+    amounts = (*node.capacity.items(), *(node.mixed.largest.items() if node.mixed else ()))
+    return COMMON_RESOURCES | {PODS} | {key for key, amount in amounts if amount.nanos}
 
 
 def _measure_requests(pod: Pod, features: Features) -> ResourceList:

@@ -132,7 +132,7 @@ def build_pools(live_nodes: Iterable[Json]) -> list[NodePool]:
 def record_mixed_pool(pool: NodePool) -> Json | None:
     """Return the record of the resources in which a pool's nodes differ, if there are any."""
     total, largest = {}, {}
-    for key in sorted(pool.profile["capacity"]):
+    for key in sorted({key for node in pool.nodes for key in node["status"]["capacity"]}):
         amounts = [get_field(node, "status", "allocatable", key) or 0 for node in pool.nodes]
         quantities = sorted(map(quantity_from_json, amounts), key=attrgetter("nanos"))
         if quantities[0].nanos < quantities[-1].nanos:

@@ -268,3 +268,16 @@ def test_file_has_no_name_of_a_node_that_is_gone(history, cluster):
     text = cluster.record({})
     assert "proxy-NODE" in text
     assert "box9" not in text
+
+
+def test_device_of_a_smaller_node_is_recorded(history, cluster):
+    gpu, node = {"nvidia.com/gpu": "1"}, live_node(3, "8Gi", **{POOL: "general"})
+    node["status"]["capacity"].update(gpu)
+    cluster.add(node)
+    infer = build_app("infer", devices=gpu)
+    infer["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"].update(gpu)
+    cluster.run(infer, nodes=["ip-10-1-2-3"])
+    cluster.record(write(WEB))
+    [nodes] = explain_nodes(history)["nodes"]
+    [figures] = (item for item in nodes["keys"] if item["key"] in gpu)
+    assert (figures["recorded"], figures["hard"], nodes["possibleShortage"]) == ("1", "1", None)

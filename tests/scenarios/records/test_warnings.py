@@ -64,6 +64,15 @@ def test_total_warns_in_a_full_run_and_in_a_change(history, rule, objects, words
         )
 
 
+def test_recorded_device_that_the_profile_omits_neither_warns_nor_hides_a_warning(history):
+    gpu = build_record(each={MEMORY: "1Gi", "requests.nvidia.com/gpu": "1"})
+    history.commit(BUDGETS["QOS815"] | record(gpu) | write(build_app("web")))
+    assert check(history) == []
+    history.commit(write(build_app("web", 3, "2Gi", rolls=True)))
+    [finding] = check(history, "--since=HEAD~1")
+    assert "too little memory" in finding["message"]
+
+
 def test_total_leaves_no_room_for_a_cron_job(history):
     history.commit(BUDGETS["QOS803"] | record(build_record()) | write(build_batch("sync", "7Gi")))
     [finding] = check(history)

@@ -35,6 +35,7 @@ class ParsedRecords(NamedTuple):
     """The records of a snapshot."""
 
     pools: dict[str, MixedNodes]
+    empty_pools: set[str]
     quotas: dict[tuple[str, str], ResourceList]
     workloads: list[RecordedWorkload]
     unmatched: set[WorkloadKey]
@@ -55,7 +56,7 @@ def is_record(entry: Json) -> bool:
 
 def parse_records(file: ConfigFile) -> ParsedRecords:
     """Return the records of a snapshot, and one notice about all those that are damaged."""
-    records, damaged = ParsedRecords({}, {}, [], set(), []), []
+    records, damaged = ParsedRecords({}, set(), {}, [], set(), []), []
     for index, entry in enumerate(as_list(file.data.get("objects"))):
         if is_record(entry):
             try:
@@ -77,7 +78,10 @@ def _add_record(entry: Json, records: ParsedRecords) -> None:
     kind, name = entry.get("kind"), _read_name(entry, "metadata", "name")
     if kind == POOL_KIND:
         total, largest = _read_amounts(entry, "total"), _read_amounts(entry, "largest")
-        records.pools[name] = MixedNodes(total, largest)
+        if largest:
+            records.pools[name] = MixedNodes(total, largest)
+        if entry.get("count") == 0:
+            records.empty_pools.add(name)
         return
     namespace = _read_name(entry, "metadata", "namespace")
     if kind == QUOTA_KIND:

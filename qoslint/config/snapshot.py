@@ -75,7 +75,7 @@ class Snapshot:
     @cached_property
     def room(self) -> Records | None:
         """The records of what takes room, or None if the file has none."""
-        _, quotas, workloads, unmatched, _ = self.records
+        *_, quotas, workloads, unmatched, _ = self.records
         if not (quotas or workloads or unmatched):
             return None
         source = ObjectId(self.file.name, 0, ())

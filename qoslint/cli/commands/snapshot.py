@@ -15,6 +15,7 @@ from qoslint.cli.output import write_output
 from qoslint.cli.own_files import hide_from_deployers
 from qoslint.cli.progress import show_progress
 from qoslint.cli.streams import print_stderr
+from qoslint.config.loader import load_config
 from qoslint.config.lookup import find_project
 from qoslint.config.overrides import configure
 from qoslint.config.paths import format_relative_path
@@ -142,6 +143,8 @@ def command(
         collected = collect_snapshot(
             kubectl, prometheus, window, namespaces, previous, cluster or recorded
         )
+    if previous:
+        collected = collected.keep_pools(previous, _list_extended_pools(output))
     git = _load_git_workloads(format_snapshot(collected.data), default if output == "-" else output)
     data = collected.add_workloads(git)
     text = format_snapshot(data)
@@ -158,6 +161,20 @@ def command(
             option = "" if output == default else f" --snapshot {output}"
             print_stderr(f"Next: qoslint check{option}")
     return 0
+
+
+def _list_extended_pools(output: str) -> set[str]:
+    """Return the pools of the existing snapshot to which the configuration gives a `maxCount`."""
+    project = find_project([])
+    name = format_relative_path(output, project.root)
+    snapshot = read_snapshot(Path(output), name)
+    try:
+        # The configuration may already extend a pool that only the new snapshot has.
+        config = load_config(project, load_plugins(), snapshot, lacks_snapshot=True)
+    except QoslintError:  # `_load_git_workloads` reports it.
+        return set()
+    nodes = (node for spec in config.clusters for node in spec.nodes)
+    return {node.name for node in nodes if node.max_count_ref and node.ref.object.source == name}
 
 
 def _load_git_workloads(text: str, output: str) -> Mapping[EvaluatedWorkload, GitWorkload]:

@@ -5,9 +5,10 @@ from __future__ import annotations
 import datetime
 import hashlib
 import re
-from collections.abc import Generator, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Container, Generator, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from functools import cached_property
+from operator import itemgetter
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.manifests.autoscalers import VPA_GROUP, VPA_KIND, parse_metrics
@@ -23,7 +24,12 @@ from qoslint.core.text import format_count, join_truncated
 from qoslint.k8s.api.features import KubernetesVersion, resolve_features
 from qoslint.source.edit.annotated_yaml import format_flow_value
 from qoslint.usage.snapshot.kubectl import UNREADABLE, Kubectl, RequestError
-from qoslint.usage.snapshot.objects import build_pools, record_mixed_pool, reduce_object
+from qoslint.usage.snapshot.objects import (
+    build_pools,
+    record_empty_pool,
+    record_mixed_pool,
+    reduce_object,
+)
 from qoslint.usage.snapshot.prometheus import Prometheus
 from qoslint.usage.snapshot.queries import read_kills, read_usages, require_own_cluster
 from qoslint.usage.snapshot.records import GitWorkload, LiveWorkloads, record_quota_use
@@ -100,6 +106,20 @@ class CollectedSnapshot:
     data: dict[str, Json]
     notes: tuple[str, ...]
     workloads: LiveWorkloads
+
+    def keep_pools(self, previous: Snapshot, names: Container[str]) -> CollectedSnapshot:
+        """Return the snapshot with those of the named pools of `previous` that have no node now."""
+        if "nodes" in self.data["incomplete"]:
+            return self
+        nodes, objects = [*self.data["nodes"]], [*self.data["objects"]]
+        live = {profile["name"] for profile in nodes}
+        for profile in previous.file.data.get("nodes", ()):
+            if (name := profile.get("name")) in names and name not in live:
+                kept, record = record_empty_pool(profile, previous.records.pools.get(name))
+                nodes.append(kept)
+                objects.append(record)
+        nodes.sort(key=itemgetter("name"))
+        return replace(self, data={**self.data, "nodes": nodes, "objects": objects})
 
     def add_workloads(self, git: Mapping[EvaluatedWorkload, GitWorkload]) -> dict[str, Json]:
         """Return the data with the records of the pods, given the workloads that Git has."""

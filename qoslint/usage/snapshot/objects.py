@@ -11,6 +11,7 @@ from typing import NamedTuple
 from qoslint.cluster.mutation.injectors import load_injectors
 from qoslint.cluster.nodes.live_nodes import POOL_LABELS, import_node_profiles
 from qoslint.cluster.nodes.placement import HOSTNAME_LABEL, WELL_KNOWN_LABELS
+from qoslint.cluster.nodes.profile import MixedNodes
 from qoslint.config.records import API_VERSION, POOL_KIND
 from qoslint.core.fields import as_list, as_string_map, get_field, get_str
 from qoslint.core.schema import Json
@@ -138,10 +139,22 @@ def record_mixed_pool(pool: NodePool) -> Json | None:
         if quantities[0].nanos < quantities[-1].nanos:
             total[key] = sum(quantities[1:], quantities[0]).canonical()
             largest[key] = quantities[-1].canonical()
-    if not total:
-        return None
-    header = {"apiVersion": API_VERSION, "kind": POOL_KIND}
-    return header | {"metadata": {"name": pool.profile["name"]}, "total": total, "largest": largest}
+    return _build_pool_record(pool.profile["name"], total, largest) if total else None
+
+
+def record_empty_pool(profile: Json, mixed: MixedNodes | None) -> tuple[Json, Json]:
+    """Return the profile and the record of a pool that has lost all its nodes.
+
+    The record has the count, because an older qoslint rejects a profile with `count: 0`.
+    """
+    largest = {key: amount.canonical() for key, amount in mixed.largest.items()} if mixed else {}
+    uncounted = {key: value for key, value in profile.items() if key != "count"}
+    return uncounted, _build_pool_record(profile["name"], {}, largest) | {"count": 0}
+
+
+def _build_pool_record(name: str, total: Json, largest: Json) -> Json:
+    header = {"apiVersion": API_VERSION, "kind": POOL_KIND, "metadata": {"name": name}}
+    return header | {"total": total, "largest": largest}
 
 
 def _reduce_node(live: Json) -> Json:

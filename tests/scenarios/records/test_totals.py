@@ -3,6 +3,7 @@
 import json
 
 import pytest
+import yaml
 
 from tests.builders import build_object
 from tests.scenarios.nodes.builders import CONFIG, build_app, build_daemon, explain_nodes, write
@@ -281,3 +282,20 @@ def test_device_of_a_smaller_node_is_recorded(history, cluster):
     [nodes] = explain_nodes(history)["nodes"]
     [figures] = (item for item in nodes["keys"] if item["key"] in gpu)
     assert (figures["recorded"], figures["hard"], nodes["possibleShortage"]) == ("1", "1", None)
+
+
+def test_refresh_keeps_an_empty_pool_only_while_the_configuration_extends_it(history, cluster):
+    cluster.add(*(live_node(i, **{POOL: name}) for i, name in enumerate(["gpu", "old"], 3)))
+    cluster.record(write(WEB))
+    cluster.objects[2:] = [live_node(5, **{POOL: "new"})]
+    cluster.run(WEB)
+    config = {"nodes": [{"name": name, "maxCount": 2} for name in ("gpu", "new")]}
+    text = cluster.record({CONFIG: json.dumps(config)})
+    assert "source: apps.yaml" in text
+    assert text == cluster.record({})
+    # Older versions reject a profile with a count of 0.
+    counts = {pool["name"]: pool.get("count") for pool in yaml.safe_load(text)["nodes"]}
+    assert counts == {"general": 2, "gpu": None, "new": 1}
+    [nodes] = explain_nodes(history)["nodes"]
+    assert (nodes["profiles"], nodes["count"]) == (["general", "gpu", "new"], 3)
+    assert "gpu" not in cluster.record({CONFIG: "{}"})

@@ -57,7 +57,7 @@ def reduce_object(api_version: str, kind: str, live: Json) -> Json | None:
         reduced["metadata"]["annotations"] = annotations
     if kind == "DaemonSet":
         pod = live["spec"]["template"]["spec"]
-        if _selects_nodes_by_name(pod):
+        if selects_nodes_by_name(pod):
             return None  # Node names are often addresses, and no pool has to reserve room for it.
         reduced["spec"] = _build_daemon_set_spec(pod)
     return reduced
@@ -83,7 +83,8 @@ def _select_injector_annotations(namespace: Json) -> dict[str, str]:
     return {key: value for key, value in annotations.items() if key in known}
 
 
-def _selects_nodes_by_name(pod: Json) -> bool:
+def selects_nodes_by_name(pod: Json) -> bool:
+    """Return whether a PodSpec names its nodes. Such a DaemonSet is not among the objects."""
     placement = json.dumps(_copy_fields(pod, _POD_FIELDS))
     return "nodeName" in pod or HOSTNAME_LABEL in placement or '"matchFields"' in placement
 

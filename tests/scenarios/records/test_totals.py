@@ -1,6 +1,7 @@
 """What a snapshot records about the pods of a cluster, and what counts of that later."""
 
 import json
+import re
 
 import pytest
 import yaml
@@ -299,3 +300,21 @@ def test_refresh_keeps_an_empty_pool_only_while_the_configuration_extends_it(his
     [nodes] = explain_nodes(history)["nodes"]
     assert (nodes["profiles"], nodes["count"]) == (["general", "gpu", "new"], 3)
     assert "gpu" not in cluster.record({CONFIG: "{}"})
+
+
+def test_name_that_only_shares_a_word_with_a_node_is_kept(history, cluster):
+    node = live_node(3, **{POOL: "general"})
+    node["metadata"]["name"] = "worker"
+    cluster.add(node)
+    celery = build_app("celery-worker", 1, "4Gi")
+    cluster.run(celery)
+    cluster.run(build_daemon("worker-agent"), nodes=["ip-10-1-2-1", "ip-10-1-2-2", "worker"])
+    selector = {"kubernetes.io/hostname": "worker"}
+    cluster.run(build_app("logs-worker", nodeSelector=selector), nodes=["worker"])
+    cluster.run(build_daemon("disk-worker", nodeSelector=selector), nodes=["worker"])
+    text = cluster.record(write(WEB))
+    assert set(re.findall(r"[\w-]*NODE[\w-]*", text)) == {"logs-NODE", "disk-NODE"}
+    history.commit(write(WEB, celery))
+    [nodes] = explain_nodes(history)["nodes"]
+    recorded = {item["name"].rpartition("/")[2] for item in nodes["snapshot"]["workloads"]}
+    assert recorded == {"worker-agent", "logs-NODE", "disk-NODE"}

@@ -94,6 +94,24 @@ def test_change_is_told_only_about_a_larger_excess(history, rule, replicas, verd
     assert [item["severity"] for item in findings if item["rule"] == rule] == verdict
 
 
+@pytest.mark.parametrize(
+    ("rule", "build"),
+    [
+        ("QOS803", lambda size: [build_app("web", 2, f"{size * 250}Mi", rolls=True)]),
+        ("QOS803", lambda size: [build_batch("sync", f"{size}Gi")]),
+        ("QOS803", lambda size: [build_app("web"), build_autoscaler("web", 1, size)]),
+        ("QOS815", lambda size: [build_app("web"), build_autoscaler("web", 1, size)]),
+    ],
+)
+def test_edit_is_told_about_further_pods_only_if_they_lack_more_room(history, rule, build):
+    history.commit(BUDGETS[rule] | record(build_record()) | write(*build(11)))
+    history.commit(write(*build(10)))
+    assert len(check(history)) == 1
+    assert check(history, "--since=HEAD~1") == []
+    history.commit(write(*build(12)))
+    assert len(check(history, "--since=HEAD~1")) == 1
+
+
 @each_budget
 @pytest.mark.parametrize(("age", "findings"), [(29, 1), (31, 0)])
 def test_old_records_are_shown_but_do_not_warn(history, rule, age, findings):

@@ -14,7 +14,7 @@ from qoslint.cluster.manifests.records import RecordedWorkload, Scaled, Workload
 from qoslint.cluster.nodes.profile import MixedNodes
 from qoslint.config.file import ConfigFile
 from qoslint.core.fields import as_list, get_field
-from qoslint.core.results.findings import Notice
+from qoslint.core.results.findings import Notice, NoticeKind
 from qoslint.core.schema import Json
 from qoslint.core.text import format_count
 from qoslint.k8s.api.pod import Container, Pod, ResourceList, Resources
@@ -70,7 +70,8 @@ def parse_records(file: ConfigFile) -> ParsedRecords:
             f"{reason}. Run `qoslint snapshot` again."
         )
         line = file.find_line(("objects", index))
-        records.notices.append(Notice(message, file.name, line, concerns_changed_pods=True))
+        notice = Notice(message, file.name, line, NoticeKind.HINT, concerns_changed_pods=True)
+        records.notices.append(notice)
     return records
 
 

@@ -1,13 +1,22 @@
-"""The amounts of a budget as text. Each function takes billionths, and the key that they are of."""
+"""The amounts of a budget as text. Most functions take billionths, and the key that they are of."""
 
 from __future__ import annotations
 
 import math
 from collections.abc import Callable
+from decimal import Decimal
 from fractions import Fraction
 
+from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.k8s.api.pod import CPU
-from qoslint.k8s.api.quantity import NANOS_PER_UNIT, Quantity, QuantityFormat, quantity_from_nanos
+from qoslint.k8s.api.quantity import (
+    NANOS_PER_UNIT,
+    Quantity,
+    QuantityFormat,
+    parse_quantity,
+    quantity_from_nanos,
+)
+from qoslint.k8s.kubelet.allocatable import PODS
 
 _MEBIBYTE = 2**20 * NANOS_PER_UNIT
 _MEGABYTE = 10**6 * NANOS_PER_UNIT
@@ -61,10 +70,12 @@ def _find_large_unit(nanos: int, key: str) -> int | None:
     """Return the unit in which a sum gets one decimal.
 
     `200Gi` is short enough as it is, and a sum in M or G keeps the unit that its author chose.
+    A sum that is also whole Mi shows no such choice: 25 x 2500Mi is 65536M.
     """
     if _is_in_bytes(key):
         digits = sum(map(str.isdigit, format_exact(nanos, key)))
-        is_kept = digits <= _MAX_EXACT_DIGITS or nanos % _MEGABYTE == 0
+        is_decimal = nanos % _MEGABYTE == 0 and nanos % _MEBIBYTE != 0
+        is_kept = digits <= _MAX_EXACT_DIGITS or is_decimal
         return _GIBIBYTE if nanos >= _MIN_ROUNDED * _GIBIBYTE and not is_kept else None
     is_cpu = key.rpartition(".")[2] == CPU
     return NANOS_PER_UNIT if is_cpu and nanos >= _MIN_ROUNDED * NANOS_PER_UNIT else None
@@ -94,6 +105,16 @@ def format_limit(limit: Quantity, key: str) -> str:
     A fraction of a byte is rounded, since `1.2Gi` would read `1288490188800m`.
     """
     return limit.canonical() if limit.is_whole else format_amount(limit.nanos, key)
+
+
+def describe_resource(amount: str, resource: str) -> str:
+    """Return a formatted amount with what it is of: `4Gi of memory`, `7.91 CPUs` or `110 pods`."""
+    if resource == PODS:
+        return f"{amount} {PODS}"
+    if resource != CPU:
+        return f"{amount} of {format_resource_name(resource)}"
+    cpus = Decimal(parse_quantity(amount).nanos) / NANOS_PER_UNIT
+    return "1 CPU" if cpus == 1 else f"{cpus:f} CPUs"
 
 
 def _is_in_bytes(key: str) -> bool:

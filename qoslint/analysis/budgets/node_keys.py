@@ -18,7 +18,7 @@ class KeyKind(NamedTuple):
     """Otherwise only the number of pods decides the need."""
     is_exclusive: bool = False
     """Whether each node has exactly one."""
-    excess: str = "they request at least {needed} of {name}, and {nodes} {have} {limit}"
+    excess: str = "they request {bound} {amount}, and {nodes} {have} {limit}"
     lack: str = "{nodes} {have} too little {name} left"
     """A clause that `for its surge pod` can follow."""
     capacity_advice: tuple[str, ...] = ()
@@ -31,7 +31,7 @@ _DEVICE = KeyKind(
     capacity_advice=("If pods share a device, declare the amount that the node advertises.",)
 )
 _PODS = _NO_ROOM._replace(
-    excess="there are at least {needed} pods, and {nodes} {hold} {limit}",
+    excess="there are {bound} {amount}, and {nodes} {hold} {limit}",
     capacity_advice=("If a node can run more pods, state its maxPods.",),
 )
 EXCLUSIVE = KeyKind(

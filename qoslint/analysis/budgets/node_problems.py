@@ -7,17 +7,17 @@ from dataclasses import replace
 from operator import attrgetter
 
 from qoslint.analysis.budgets.amounts import (
+    describe_resource,
     format_amount,
     format_near,
     format_room,
     is_lost_in_rounding,
 )
-from qoslint.analysis.budgets.loads import Origin
 from qoslint.analysis.budgets.node_keys import SLOTS, NodeKey
 from qoslint.analysis.budgets.node_room import Blockage, Excess, compute_node_room
 from qoslint.analysis.budgets.node_shares import NodeShare, PlacedShare
 from qoslint.analysis.budgets.nodes import BlockedPods, NodeLoad, choose_scarcest_key
-from qoslint.analysis.budgets.recorded import REFRESH_HELP, attribute_to_records
+from qoslint.analysis.budgets.recorded import attribute_to_records
 from qoslint.analysis.scheduling import find_largest_request
 from qoslint.cluster.admission.bound_volumes import list_binding_objects
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -44,6 +44,7 @@ from qoslint.k8s.api.pod import MEMORY
 CANNOT = {Basis.PROOF: "cannot", Basis.MACHINE: "might not", Basis.RECORDS: "probably cannot"}
 DEPENDS_ON_MACHINE = "This depends on the machine."
 _MACHINE_HELP = "If you know the memory of your nodes, state it under `capacity`."
+_REFRESH_HELP = "If the cluster has changed since the snapshot, run `qoslint snapshot`."
 _MAX_RELATED = 3
 
 
@@ -128,7 +129,7 @@ def suggest_room(load: NodeLoad, share: NodeShare, cluster: Cluster) -> str:
             f"Give {names} different ports or nodes. A DaemonSet takes its port on new nodes too."
         )
     advice = [_suggest_less(key, users), _suggest_more(load, key)]
-    has_records = any(item.origin is not Origin.GIT for item in load.shares)
+    has_records = load.has_records
     if share.count > 1 and not share.is_daemon:
         fitting = share.count + load.count_spare_pods(share, share.usage).spare
         if 0 < fitting < share.count:
@@ -137,7 +138,7 @@ def suggest_room(load: NodeLoad, share: NodeShare, cluster: Cluster) -> str:
             rest = " in Git, and maybe fewer beside what the snapshot records" if is_partial else ""
             advice.insert(0, f"The nodes have room for at most {pods} beside the others{rest}.")
     if not has_records and any(user.object.file == cluster.snapshot.file for user in users):
-        advice.append(REFRESH_HELP)  # A recorded DaemonSet counts even if Git has deleted it.
+        advice.append(_REFRESH_HELP)  # A recorded DaemonSet counts even if Git has deleted it.
     targets = {user.object.target for user in _select_defined(users)}
     if cluster.variant is not None and len(targets) > 1:
         advice.append("If the pods run in different clusters, list those under `clusters`.")
@@ -176,6 +177,8 @@ def describe_excess(load: NodeLoad, owner: str = "") -> str:
         return key.kind.excess.format(
             name=format_resource_name(key),
             needed=needed,
+            bound="about" if load.has_records else "at least",
+            amount=describe_resource(needed, key),
             limit=_describe_limit(load, key),
             nodes=nodes,
             have=have,
@@ -186,7 +189,7 @@ def describe_excess(load: NodeLoad, owner: str = "") -> str:
     if share:
         subject = f"{share.label} has {format_count(pods, 'pod')}"
     else:
-        amount = f"at least {format_amount(size, key)} of {format_resource_name(key)}"
+        amount = f"at least {describe_resource(format_amount(size, key), key)}"
         subject = f"{pods} of them request {amount} each" if pods > 1 else f"one requests {amount}"
     return f"{subject}, and {nodes} {hold} at most {format_count(slots, 'such pod')}"
 

@@ -25,7 +25,7 @@ from itertools import chain
 from operator import attrgetter
 from typing import NamedTuple, cast
 
-from qoslint.analysis.budgets.loads import Budget, Demand, Load, Share
+from qoslint.analysis.budgets.loads import Budget, Demand, Load, Origin, Share
 from qoslint.analysis.budgets.node_keys import COMMON_RESOURCES, SLOTS, NodeKey, to_node_key
 from qoslint.analysis.budgets.node_shares import (
     ONE,
@@ -141,6 +141,11 @@ class NodeLoad(Load):
     def has_maximum(self) -> bool:
         """Whether no pool can grow any further."""
         return all(pool.node.has_maximum for pool in self.pools.values())
+
+    @property
+    def has_records(self) -> bool:
+        """Whether a snapshot sizes some of the pods, so that the sum is no lower bound."""
+        return any(share.origin is not Origin.GIT for share in self.shares)
 
     @cached_property
     def excess(self) -> Mapping[str, int]:

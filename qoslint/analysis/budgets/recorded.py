@@ -33,8 +33,6 @@ from qoslint.core.run_cache import cache_for_run
 from qoslint.k8s.api.pod import Pod, ResourceList
 from qoslint.k8s.api.quantity import QuantityFormat, quantity_from_nanos
 
-REFRESH_HELP = "If the cluster has changed since the snapshot, run `qoslint snapshot`."
-
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)
 class RecordedShare(Share):
@@ -223,10 +221,12 @@ def attribute_to_records(
     others = [i for i in total.list_users(key) if isinstance(i, RecordedShare)]
     if largest := max(others, key=lambda share: share.compute_usage(key), default=None):
         note += f", including {format_total(largest.compute_usage(key), key)} for {largest.label}"
+    # A list of warnings shows the help, but not the note.
+    refresh = f"If the cluster has changed since {records.date}, run `qoslint snapshot`."
     return replace(
         BuiltinProblem.from_problem(problem),
         related=(RelatedField(records.object.field_ref(("date",)), note), *problem.related),
-        help=f"{problem.help} {REFRESH_HELP}",
+        help=f"{problem.help} {refresh}",
         basis=Basis.RECORDS,
         explains_nothing=True,
     )

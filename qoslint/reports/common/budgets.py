@@ -28,7 +28,7 @@ OMISSION_LABELS: dict[str, str] = {
     Omission.UNDEPLOYED: "samples, and workloads that Argo CD or Flux does not deploy",
     Omission.REPEATED: "workloads without a namespace that may be copies of their namesakes",
     Omission.ELSEWHERE: "pods that can also use other nodes",
-    Omission.UNRECORDED: "what else runs outside the recorded namespaces",
+    Omission.UNRECORDED: "what else runs in any namespace except these",
     ClaimOmission.REJECTED_SIZE: "claim sizes that the API server rejects",
 }
 NO_ROOM = {

@@ -5,7 +5,7 @@ from functools import partial
 from operator import attrgetter
 from typing import Literal, NamedTuple, NotRequired, TypedDict
 
-from qoslint.analysis.budgets.amounts import format_exact, format_near
+from qoslint.analysis.budgets.amounts import describe_resource, format_exact, format_near
 from qoslint.analysis.budgets.node_balances import (
     NodeBalance,
     balance_resources,
@@ -15,14 +15,12 @@ from qoslint.analysis.budgets.node_balances import (
 from qoslint.analysis.budgets.node_problems import CANNOT, describe_excess, describe_shortage
 from qoslint.analysis.budgets.node_shares import Obstacle, find_obstacle
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
-from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import Basis, FieldRef, Location
 from qoslint.core.text import format_count
-from qoslint.k8s.api.pod import CPU, MEMORY
-from qoslint.k8s.kubelet.allocatable import PODS
+from qoslint.k8s.api.pod import MEMORY
 from qoslint.reports.common.budgets import serialize_key, serialize_records, serialize_user
 from qoslint.reports.common.documents import (
     BudgetKeyJson,
@@ -32,7 +30,6 @@ from qoslint.reports.common.documents import (
     RecordsJson,
     serialize_location,
 )
-from qoslint.reports.common.needs import describe_need
 
 _KIND_NAMES = frozenset({"node", "nodes"})
 _NO_BOUND = "The number of nodes is unknown. To see their room, state `count` or `maxCount`."
@@ -250,8 +247,7 @@ def describe_node_loss(balance: NodeBalance) -> str:
     if not load.size:
         return "the pods cannot run, because no node is left."
     fullest = max(balance_resources(load).values(), key=lambda item: item.fullness)
-    unit = {PODS: PODS, CPU: "CPUs"}.get(fullest.key, f"of {format_resource_name(fullest.key)}")
-    figures = f"{describe_need(fullest)} {unit}"
+    figures = f"{fullest.total_text} of {describe_resource(fullest.limit_text, fullest.key)}"
     excess = balance.excess_after_node_loss
     if excess is None:
         return f"no shortage found: {'about' if balance.has_records else 'at least'} {figures}."

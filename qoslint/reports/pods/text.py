@@ -109,8 +109,10 @@ def _build_cluster_headings(pods: list[PodRow]) -> dict[int, Cell]:
             variant = variants[pod["cluster"]]
             if variant is None:
                 title = f"Cluster {labels[pod['cluster']]}"
+            elif variant:
+                title = f"Environment {variant}"
             else:
-                title = f"Environment {variant}" if variant else f"In no {header.lower()}"
+                title = "Cluster unknown" if header == "CLUSTER" else "In no environment"
             headings[index] = styled(title, "note")
     return headings
 

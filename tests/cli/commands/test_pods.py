@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from qoslint.cluster.names import MadeUpName
 from qoslint.core.schema import validate_json
 from qoslint.core.style import Style
 from qoslint.reports.pods.text import render_pods
@@ -115,6 +116,12 @@ def test_narrow_table_keeps_the_names_of_a_release_distinct(qoslint, repository)
     assert lines[0].split() == ["NAMESPACE", "WORKLOAD", "QOS", "REASON"]
     assert any(line.endswith("no requests or limits") for line in lines)
     assert "hidden. Add -v" in " ".join(lines[-2:])
+
+
+def test_pods_beside_a_cluster_have_the_heading_cluster_unknown(qoslint):
+    document = json.loads(qoslint("pods", "-ojson").stdout)
+    document["pods"][-1].update(cluster=MadeUpName("standalone"), standalone=True)
+    assert "Cluster unknown" in render_pods(document, Style(is_terminal=True)).splitlines()
 
 
 @pytest.mark.parametrize("command", ["pods b", "explain lab/web b"])

@@ -33,7 +33,7 @@ SIDECAR = build_container("proxy", {"memory": "2Gi"}, restartPolicy="Always")
         ([build_app("web", 17)], "they request at least 17Gi of memory, and its 2 nodes have 16Gi"),
         (
             [build_app("web", 5, cpu=1), build_app("api", 4, cpu=1)],
-            "they request at least 9 of CPU, and its 2 nodes have 8",
+            "they request at least 9 CPUs, and its 2 nodes have 8",
         ),
         (
             [build_app("web", 15), build_daemon("logs")],

@@ -362,7 +362,7 @@ def test_a_key_is_zero_unless_something_of_its_kind_is_left_out(history, objects
     ("size", "limit", "figures"),
     [
         ("30G", "100G", "60G (60%) 100G 40G"),
-        ("8192M", "32768M", "16384M (50%) 32768M 16384M"),
+        ("6144M", "32768M", "12288M (37%) 32768M 20480M"),
         ("30Gi", "100Gi", "60Gi (60%) 100Gi 40Gi"),
         ("750Ki", "5000Ki", "1500Ki (30%) 5000Ki 3500Ki"),
         ("512Mi", "1.2Gi", "1Gi (83%) 1229Mi 205Mi"),

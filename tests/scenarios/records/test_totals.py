@@ -219,6 +219,7 @@ def test_objects_have_the_recorded_use_plus_what_a_change_adds(history, cluster)
     assert "services: 4 of 5 → 6 of 5, about 1 over" in read_output(history, "diff", "HEAD~1")
     output = read_output(history, "check", "--since=HEAD~1")
     assert "warning QOS803 ResourceQuota shop/budget probably has no room" in output
+    assert "reduce services: 3 for what is not in Git" in output
 
 
 @pytest.mark.parametrize(("options", "recorded"), [((), None), (("--cluster=prod",), "4Gi")])
@@ -243,7 +244,7 @@ def test_partial_snapshot_names_its_namespaces(history, shop):
     assert read_nodes(history)["general"] == ("3Gi", "4Gi")
     assert read_quota(history, name="quota/far") == ("1Gi", None)
     for topic in ("nodes", "quota/far"):
-        assert "outside the recorded namespaces: shop" in read_output(history, "explain", topic)
+        assert "in any namespace except these: shop" in read_output(history, "explain", topic)
 
 
 def test_file_has_no_secret_image_or_node_name_and_survives_restarts(history, cluster):

@@ -32,8 +32,9 @@ def build_record(name="db", kind="RecordedWorkload", **fields):
     return {**header, "metadata": {"name": name, "namespace": "shop"}, **own, **fields}
 
 
-def record(*records, age=0):
-    return {FILE: snapshot(objects=records, nodes=[build_pool(maximum=None)], date=days_ago(age))}
+def record(*records, age=0, **sections):
+    nodes = [build_pool(maximum=None)]
+    return {FILE: snapshot(objects=records, nodes=nodes, date=days_ago(age), **sections)}
 
 
 def check(history, *arguments):
@@ -161,6 +162,25 @@ def test_damaged_record_is_named_and_the_rest_counts(history, damage):
     assert read_quota(history) == ("1Gi", "10Gi")
     assert f"{FILE}:7: Ignored 1 damaged record" in read_output(history, "check")
     assert history.status("check", "--require-complete") == 0
+
+
+def test_damaged_record_is_named_beside_another_notice(history):
+    files = record(build_record(pods=-1), build_record(), incomplete={"pods": ["shop"]})
+    history.commit(files | write(build_app("web")))
+    assert "Ignored 1 damaged record" in read_output(history, "check")
+
+
+def test_total_is_no_lower_bound(history):
+    history.commit(BUDGETS["QOS815"] | record(build_record()) | write(build_app("web", 7)))
+    assert "they request about 17Gi of memory" in check(history)[0]["message"]
+
+
+def test_list_of_warnings_has_the_date(history):
+    apps = (build_app(name, 1, "3Gi", rolls=True) for name in ("web", "api"))
+    history.commit(BUDGETS["QOS803"] | record(build_record(), age=3) | write(*apps))
+    output = read_output(history, "check")
+    assert output.count("warning QOS803") == 1
+    assert days_ago(3) in output
 
 
 def generate_records(rng):

@@ -8,6 +8,7 @@ from qoslint.analysis.budgets.amounts import format_exact
 from qoslint.analysis.budgets.claims import ClaimOmission
 from qoslint.analysis.budgets.loads import Omission, Origin, Share
 from qoslint.analysis.budgets.room import Balance, KeyBalance
+from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.results.findings import Basis
 from qoslint.core.text import join_truncated
 from qoslint.k8s.admission.object_counts import POD_KIND, find_counted_kind
@@ -78,6 +79,21 @@ def describe_records(balance: Balance) -> Iterator[str]:
         yield (
             f"RECORDED is what else the cluster had on {date}, including the pods of sources "
             "that did not render. It never fails a change."
+        )
+
+
+def describe_unused_records(clusters: Iterable[Cluster]) -> Iterator[str]:
+    """Yield a sentence for each snapshot that may be of one of the clusters, or of another."""
+    files = set()
+    for cluster in clusters:
+        # What has no environment gets no records even if the project has only one.
+        is_environment = cluster.is_environment and cluster.variant != ""
+        if is_environment and cluster.snapshot.is_unnamed and not cluster.snapshot.is_own:
+            files.add(cluster.snapshot.file)
+    for file in sorted(files):
+        yield (
+            f"Recorded pods are not counted, because {file} does not say which cluster it "
+            "describes; add `cluster: NAME` to it, or run `qoslint snapshot --cluster NAME`."
         )
 
 

@@ -230,6 +230,17 @@ def test_records_belong_to_one_environment(history, shop, options, recorded):
     shop.record(files, *options)
     quotas = {item["cluster"]: item["keys"][0].get("recorded") for item in explain_quotas(history)}
     assert quotas == {"dev": None, "prod": recorded}
+    for topic in ("nodes", "quota"):
+        output = read_output(history, "explain", topic)
+        assert output.count("Recorded pods are not counted") == (0 if recorded else 1)
+
+
+def test_printed_key_makes_the_records_of_an_unnamed_snapshot_count(history, shop):
+    files = write(WEB, file="envs/dev/web.yaml") | write(WEB, QUOTA, file="envs/prod/web.yaml")
+    text = shop.record(files)
+    assert "add `cluster: NAME` to it" in read_output(history, "explain", "quota")
+    history.commit({FILE: f"{text}cluster: prod\n"})
+    assert read_quota(history) == ("2Gi", "4Gi")
 
 
 def test_configuration_may_name_the_file_that_is_about_to_be_written(history, shop):

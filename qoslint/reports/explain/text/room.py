@@ -16,7 +16,12 @@ from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import Basis
 from qoslint.core.style import Style
 from qoslint.core.text import format_count, join_truncated, join_with_or
-from qoslint.reports.common.budgets import NO_ROOM, OMISSION_LABELS, describe_records
+from qoslint.reports.common.budgets import (
+    NO_ROOM,
+    OMISSION_LABELS,
+    describe_records,
+    describe_unused_records,
+)
 from qoslint.reports.common.console import Block, join, render, styled
 from qoslint.reports.common.nodes import describe_size
 from qoslint.reports.common.prose import append_location, format_clusters
@@ -56,6 +61,8 @@ def render_room(found: FoundNodes, style: Style) -> str:
         sections.append(render([heading, ""], style) + body)
     if empty:
         sections.append(render(_describe_empty(empty), style))
+    if unused := list(describe_unused_records(item.cluster for item in found.balances)):
+        sections.append(render(unused, style))
     if shown:
         sections.append(render([_LEGEND], style))
     return "\n".join(sections)

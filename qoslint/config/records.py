@@ -14,7 +14,7 @@ from qoslint.cluster.manifests.records import RecordedWorkload, Scaled, Workload
 from qoslint.cluster.nodes.profile import MixedNodes
 from qoslint.config.file import ConfigFile
 from qoslint.core.fields import as_list, get_field
-from qoslint.core.results.findings import Notice
+from qoslint.core.results.findings import Notice, NoticeKind
 from qoslint.core.schema import Json
 from qoslint.core.text import format_count
 from qoslint.k8s.api.pod import Container, Pod, ResourceList, Resources
@@ -35,6 +35,7 @@ class ParsedRecords(NamedTuple):
     """The records of a snapshot."""
 
     pools: dict[str, MixedNodes]
+    empty_pools: set[str]
     quotas: dict[tuple[str, str], ResourceList]
     workloads: list[RecordedWorkload]
     unmatched: set[WorkloadKey]
@@ -55,7 +56,7 @@ def is_record(entry: Json) -> bool:
 
 def parse_records(file: ConfigFile) -> ParsedRecords:
     """Return the records of a snapshot, and one notice about all those that are damaged."""
-    records, damaged = ParsedRecords({}, {}, [], set(), []), []
+    records, damaged = ParsedRecords({}, set(), {}, [], set(), []), []
     for index, entry in enumerate(as_list(file.data.get("objects"))):
         if is_record(entry):
             try:
@@ -69,7 +70,8 @@ def parse_records(file: ConfigFile) -> ParsedRecords:
             f"{reason}. Run `qoslint snapshot` again."
         )
         line = file.find_line(("objects", index))
-        records.notices.append(Notice(message, file.name, line, concerns_changed_pods=True))
+        notice = Notice(message, file.name, line, NoticeKind.HINT, concerns_changed_pods=True)
+        records.notices.append(notice)
     return records
 
 
@@ -77,7 +79,10 @@ def _add_record(entry: Json, records: ParsedRecords) -> None:
     kind, name = entry.get("kind"), _read_name(entry, "metadata", "name")
     if kind == POOL_KIND:
         total, largest = _read_amounts(entry, "total"), _read_amounts(entry, "largest")
-        records.pools[name] = MixedNodes(total, largest)
+        if largest:
+            records.pools[name] = MixedNodes(total, largest)
+        if entry.get("count") == 0:
+            records.empty_pools.add(name)
         return
     namespace = _read_name(entry, "metadata", "namespace")
     if kind == QUOTA_KIND:

@@ -37,6 +37,7 @@ from qoslint.cluster.manifests.objects import KubeObject
 from qoslint.cluster.manifests.records import RecordedWorkload
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.cluster.nodes.placement import DAEMON_SET, explain_node_mismatch, is_match_assumed
+from qoslint.cluster.nodes.profile import NodeProfile
 from qoslint.core.grouping import group_by
 from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import get_at_path
@@ -60,6 +61,8 @@ class NodeShare(PodShare):
     """The names of the profiles. A DaemonSet has a pod on each of their nodes."""
     assumed_devices: frozenset[str] = frozenset()
     """The devices for whose lack it cannot use a profile, although the profile does not say so."""
+    needs_large_machine: bool = False
+    """Whether even one of its pods fits only higher in a preset's range, as QOS801 reports."""
 
     @property
     def is_daemon(self) -> bool:
@@ -115,7 +118,9 @@ def count_node_demand(whole: EvaluatedCluster) -> Demand:
     """Return what all lasting pods of a cluster and its context need. Each is a `NodeShare`."""
     written = include_context(whole)
     evaluated = shrink_cluster(written)
-    unschedulable = {item.member.evaluated.workload for item in find_unschedulable(whole)}
+    reported = {item.member.evaluated.workload: item for item in find_unschedulable(whole)}
+    large = {workload for workload, item in reported.items() if item.fits_large_machine}
+    unschedulable = reported.keys() - large
     shares = build_pod_shares(evaluated, _measure_requests)
     found: _Found = {}
     for item in evaluated.workloads:
@@ -128,7 +133,7 @@ def count_node_demand(whole: EvaluatedCluster) -> Demand:
         elif item.workload in unschedulable:
             found[item] = Omission.UNSCHEDULABLE
         else:
-            found[item] = _place_share(shares[item], evaluated)
+            found[item] = _place_share(shares[item], evaluated, is_large=item.workload in large)
     _omit_possible_copies(found, evaluated.cluster)
     _align_definitions(found)
     placed = (share for share in found.values() if isinstance(share, NodeShare))
@@ -149,9 +154,15 @@ def count_node_total(whole: EvaluatedCluster) -> Demand | None:
     names = {node.name for node in cluster.nodes}
     if records is None or all(names.isdisjoint(item.pools) for item in records.workloads):
         return None
+    stated = {node.name: _list_resources(node) for node in cluster.nodes}
 
     def measure(record: RecordedWorkload) -> ResourceList | None:
-        return _measure_requests(record.pod, cluster.features) if record.pools else None
+        if not record.pools:
+            return None
+        # The pod ran there, so a device that a profile lacks is only missing from the profile.
+        known = [stated[name] for name in record.pools & stated.keys()]
+        requests = _measure_requests(record.pod, cluster.features)
+        return ResourceList(i for i in requests.items() if all(i[0] in keys for keys in known))
 
     def is_free(item: EvaluatedWorkload) -> bool:
         return not _is_deployed(item.workload.object, cluster)
@@ -159,6 +170,12 @@ def count_node_total(whole: EvaluatedCluster) -> Demand | None:
     workloads = include_context(whole).workloads
     users = RecordedUsers(records.workloads, workloads, measure, is_free, has_namespaces=True)
     return add_recorded_pods(count_node_demand(whole), users, cluster)
+
+
+def _list_resources(node: NodeProfile) -> frozenset[str]:
+    """Return the resources that some node of a profile is known to have."""
+    amounts = (*node.capacity.items(), *(node.mixed.largest.items() if node.mixed else ()))
+    return COMMON_RESOURCES | {PODS} | {key for key, amount in amounts if amount.nanos}
 
 
 def _measure_requests(pod: Pod, features: Features) -> ResourceList:
@@ -179,7 +196,9 @@ def _is_deployed(obj: KubeObject, cluster: Cluster) -> bool:
     return is_named or bool(target and target.is_configured)
 
 
-def _place_share(share: PodShare, cluster: EvaluatedCluster) -> NodeShare | Omission | None:
+def _place_share(
+    share: PodShare, cluster: EvaluatedCluster, *, is_large: bool
+) -> NodeShare | Omission | None:
     """Return the share with its profiles and its exclusive keys; see `PodUsers.find_share`."""
     evaluated, kind = share.evaluated, share.object.kind
     assert evaluated.effective is not None
@@ -211,6 +230,7 @@ def _place_share(share: PodShare, cluster: EvaluatedCluster) -> NodeShare | Omis
     # Nobody asked for KEDA's default maximum.
     if any(get_at_path(item.object.data, item.max_path) is None for item in share.scalers):
         own["max_count"] = share.count
+    own["needs_large_machine"] = is_large
     return NodeShare(**own, profiles=frozenset(profiles), assumed_devices=frozenset(assumed))
 
 

@@ -1,8 +1,10 @@
 """What a snapshot records about the pods of a cluster, and what counts of that later."""
 
 import json
+import re
 
 import pytest
+import yaml
 
 from tests.builders import build_object
 from tests.scenarios.nodes.builders import CONFIG, build_app, build_daemon, explain_nodes, write
@@ -217,6 +219,7 @@ def test_objects_have_the_recorded_use_plus_what_a_change_adds(history, cluster)
     assert "services: 4 of 5 → 6 of 5, about 1 over" in read_output(history, "diff", "HEAD~1")
     output = read_output(history, "check", "--since=HEAD~1")
     assert "warning QOS803 ResourceQuota shop/budget probably has no room" in output
+    assert "reduce services: 3 for what is not in Git" in output
 
 
 @pytest.mark.parametrize(("options", "recorded"), [((), None), (("--cluster=prod",), "4Gi")])
@@ -227,6 +230,17 @@ def test_records_belong_to_one_environment(history, shop, options, recorded):
     shop.record(files, *options)
     quotas = {item["cluster"]: item["keys"][0].get("recorded") for item in explain_quotas(history)}
     assert quotas == {"dev": None, "prod": recorded}
+    for topic in ("nodes", "quota"):
+        output = read_output(history, "explain", topic)
+        assert output.count("Recorded pods are not counted") == (0 if recorded else 1)
+
+
+def test_printed_key_makes_the_records_of_an_unnamed_snapshot_count(history, shop):
+    files = write(WEB, file="envs/dev/web.yaml") | write(WEB, QUOTA, file="envs/prod/web.yaml")
+    text = shop.record(files)
+    assert "add `cluster: NAME` to it" in read_output(history, "explain", "quota")
+    history.commit({FILE: f"{text}cluster: prod\n"})
+    assert read_quota(history) == ("2Gi", "4Gi")
 
 
 def test_configuration_may_name_the_file_that_is_about_to_be_written(history, shop):
@@ -241,7 +255,7 @@ def test_partial_snapshot_names_its_namespaces(history, shop):
     assert read_nodes(history)["general"] == ("3Gi", "4Gi")
     assert read_quota(history, name="quota/far") == ("1Gi", None)
     for topic in ("nodes", "quota/far"):
-        assert "outside the recorded namespaces: shop" in read_output(history, "explain", topic)
+        assert "in any namespace except these: shop" in read_output(history, "explain", topic)
 
 
 def test_file_has_no_secret_image_or_node_name_and_survives_restarts(history, cluster):
@@ -268,3 +282,51 @@ def test_file_has_no_name_of_a_node_that_is_gone(history, cluster):
     text = cluster.record({})
     assert "proxy-NODE" in text
     assert "box9" not in text
+
+
+def test_device_of_a_smaller_node_is_recorded(history, cluster):
+    gpu, node = {"nvidia.com/gpu": "1"}, live_node(3, "8Gi", **{POOL: "general"})
+    node["status"]["capacity"].update(gpu)
+    cluster.add(node)
+    infer = build_app("infer", devices=gpu)
+    infer["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"].update(gpu)
+    cluster.run(infer, nodes=["ip-10-1-2-3"])
+    cluster.record(write(WEB))
+    [nodes] = explain_nodes(history)["nodes"]
+    [figures] = (item for item in nodes["keys"] if item["key"] in gpu)
+    assert (figures["recorded"], figures["hard"], nodes["possibleShortage"]) == ("1", "1", None)
+
+
+def test_refresh_keeps_an_empty_pool_only_while_the_configuration_extends_it(history, cluster):
+    cluster.add(*(live_node(i, **{POOL: name}) for i, name in enumerate(["gpu", "old"], 3)))
+    cluster.record(write(WEB))
+    cluster.objects[2:] = [live_node(5, **{POOL: "new"})]
+    cluster.run(WEB)
+    config = {"nodes": [{"name": name, "maxCount": 2} for name in ("gpu", "new")]}
+    text = cluster.record({CONFIG: json.dumps(config)})
+    assert "source: apps.yaml" in text
+    assert text == cluster.record({})
+    # Older versions reject a profile with a count of 0.
+    counts = {pool["name"]: pool.get("count") for pool in yaml.safe_load(text)["nodes"]}
+    assert counts == {"general": 2, "gpu": None, "new": 1}
+    [nodes] = explain_nodes(history)["nodes"]
+    assert (nodes["profiles"], nodes["count"]) == (["general", "gpu", "new"], 3)
+    assert "gpu" not in cluster.record({CONFIG: "{}"})
+
+
+def test_name_that_only_shares_a_word_with_a_node_is_kept(history, cluster):
+    node = live_node(3, **{POOL: "general"})
+    node["metadata"]["name"] = "worker"
+    cluster.add(node)
+    celery = build_app("celery-worker", 1, "4Gi")
+    cluster.run(celery)
+    cluster.run(build_daemon("worker-agent"), nodes=["ip-10-1-2-1", "ip-10-1-2-2", "worker"])
+    selector = {"kubernetes.io/hostname": "worker"}
+    cluster.run(build_app("logs-worker", nodeSelector=selector), nodes=["worker"])
+    cluster.run(build_daemon("disk-worker", nodeSelector=selector), nodes=["worker"])
+    text = cluster.record(write(WEB))
+    assert set(re.findall(r"[\w-]*NODE[\w-]*", text)) == {"logs-NODE", "disk-NODE"}
+    history.commit(write(WEB, celery))
+    [nodes] = explain_nodes(history)["nodes"]
+    recorded = {item["name"].rpartition("/")[2] for item in nodes["snapshot"]["workloads"]}
+    assert recorded == {"worker-agent", "logs-NODE", "disk-NODE"}

@@ -32,8 +32,9 @@ def build_record(name="db", kind="RecordedWorkload", **fields):
     return {**header, "metadata": {"name": name, "namespace": "shop"}, **own, **fields}
 
 
-def record(*records, age=0):
-    return {FILE: snapshot(objects=records, nodes=[build_pool(maximum=None)], date=days_ago(age))}
+def record(*records, age=0, **sections):
+    nodes = [build_pool(maximum=None)]
+    return {FILE: snapshot(objects=records, nodes=nodes, date=days_ago(age), **sections)}
 
 
 def check(history, *arguments):
@@ -64,6 +65,15 @@ def test_total_warns_in_a_full_run_and_in_a_change(history, rule, objects, words
         )
 
 
+def test_recorded_device_that_the_profile_omits_neither_warns_nor_hides_a_warning(history):
+    gpu = build_record(each={MEMORY: "1Gi", "requests.nvidia.com/gpu": "1"})
+    history.commit(BUDGETS["QOS815"] | record(gpu) | write(build_app("web")))
+    assert check(history) == []
+    history.commit(write(build_app("web", 3, "2Gi", rolls=True)))
+    [finding] = check(history, "--since=HEAD~1")
+    assert "too little memory" in finding["message"]
+
+
 def test_total_leaves_no_room_for_a_cron_job(history):
     history.commit(BUDGETS["QOS803"] | record(build_record()) | write(build_batch("sync", "7Gi")))
     [finding] = check(history)
@@ -83,6 +93,24 @@ def test_change_is_told_only_about_a_larger_excess(history, rule, replicas, verd
     history.commit(write(build_app("web", replicas)))
     findings = check(history, "--since=HEAD~1")
     assert [item["severity"] for item in findings if item["rule"] == rule] == verdict
+
+
+@pytest.mark.parametrize(
+    ("rule", "build"),
+    [
+        ("QOS803", lambda size: [build_app("web", 2, f"{size * 250}Mi", rolls=True)]),
+        ("QOS803", lambda size: [build_batch("sync", f"{size}Gi")]),
+        ("QOS803", lambda size: [build_app("web"), build_autoscaler("web", 1, size)]),
+        ("QOS815", lambda size: [build_app("web"), build_autoscaler("web", 1, size)]),
+    ],
+)
+def test_edit_is_told_about_further_pods_only_if_they_lack_more_room(history, rule, build):
+    history.commit(BUDGETS[rule] | record(build_record()) | write(*build(11)))
+    history.commit(write(*build(10)))
+    assert len(check(history)) == 1
+    assert check(history, "--since=HEAD~1") == []
+    history.commit(write(*build(12)))
+    assert len(check(history, "--since=HEAD~1")) == 1
 
 
 @each_budget
@@ -134,6 +162,25 @@ def test_damaged_record_is_named_and_the_rest_counts(history, damage):
     assert read_quota(history) == ("1Gi", "10Gi")
     assert f"{FILE}:7: Ignored 1 damaged record" in read_output(history, "check")
     assert history.status("check", "--require-complete") == 0
+
+
+def test_damaged_record_is_named_beside_another_notice(history):
+    files = record(build_record(pods=-1), build_record(), incomplete={"pods": ["shop"]})
+    history.commit(files | write(build_app("web")))
+    assert "Ignored 1 damaged record" in read_output(history, "check")
+
+
+def test_total_is_no_lower_bound(history):
+    history.commit(BUDGETS["QOS815"] | record(build_record()) | write(build_app("web", 7)))
+    assert "they request about 17Gi of memory" in check(history)[0]["message"]
+
+
+def test_list_of_warnings_has_the_date(history):
+    apps = (build_app(name, 1, "3Gi", rolls=True) for name in ("web", "api"))
+    history.commit(BUDGETS["QOS803"] | record(build_record(), age=3) | write(*apps))
+    output = read_output(history, "check")
+    assert output.count("warning QOS803") == 1
+    assert days_ago(3) in output
 
 
 def generate_records(rng):

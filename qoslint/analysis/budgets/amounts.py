@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
-from decimal import Decimal
 from fractions import Fraction
 
 from qoslint.cluster.admission.wording import format_resource_name
@@ -13,7 +12,6 @@ from qoslint.k8s.api.quantity import (
     NANOS_PER_UNIT,
     Quantity,
     QuantityFormat,
-    parse_quantity,
     quantity_from_nanos,
 )
 from qoslint.k8s.kubelet.allocatable import PODS
@@ -108,13 +106,12 @@ def format_limit(limit: Quantity, key: str) -> str:
 
 
 def describe_resource(amount: str, resource: str) -> str:
-    """Return a formatted amount with what it is of: `4Gi of memory`, `7.91 CPUs` or `110 pods`."""
+    """Return a formatted amount with what it is of: `500m of CPU`, `8 CPUs` or `110 pods`."""
     if resource == PODS:
         return f"{amount} {PODS}"
-    if resource != CPU:
-        return f"{amount} of {format_resource_name(resource)}"
-    cpus = Decimal(parse_quantity(amount).nanos) / NANOS_PER_UNIT
-    return "1 CPU" if cpus == 1 else f"{cpus:f} CPUs"
+    if resource == CPU and amount[-1].isdigit():
+        return "1 CPU" if amount == "1" else f"{amount} CPUs"
+    return f"{amount} of {format_resource_name(resource)}"
 
 
 def _is_in_bytes(key: str) -> bool:

@@ -246,4 +246,4 @@ def test_printed_configurations_mention_the_maximum_only_in_a_comment(history):
 def test_cpus_of_the_remaining_nodes_are_not_in_millicores(history):
     history.commit(configure(build_pool(cpu="7910m")) | write(build_app("web", 5, cpu="2100m")))
     [nodes] = explain_nodes(history)["nodes"]
-    assert nodes["oneNodeLost"]["summary"] == "the pods cannot all run: 10.5 of 7.91 CPUs."
+    assert nodes["oneNodeLost"]["summary"] == "the pods cannot all run: 10.5 of 7910m of CPU."

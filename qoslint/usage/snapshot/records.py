@@ -111,8 +111,6 @@ class LiveWorkloads:
                 self._node_words.update(_iter_node_words(node))
         self._controllers: dict[WorkloadKey, _Controller] = {}
         self._pods: dict[WorkloadKey, list[_LivePod]] = {}
-        self._bound: set[WorkloadKey] = set()
-        """The workloads whose pods were given their node, and so may be named after it."""
         self._list_usable_pools = cache(self._find_usable_pools)
         self.unreadable = 0
         """The number of pods that could not be decoded."""
@@ -141,19 +139,16 @@ class LiveWorkloads:
         except DecodeError:
             self.unreadable += 1
             return
-        selected = list(_iter_selected_nodes(pod))
-        for node in (pod.node_name, *selected):  # Such a node may be gone.
+        for node in _iter_named_nodes(pod):  # Such a node may be gone.
             self._node_words.update(_iter_node_words({"metadata": {"name": node}}))
         controllers = [item[1:] for item in iter_controllers(metadata)]
         own_name = metadata.get("generateName", "").rstrip("-") or metadata["name"]
         kind, name = controllers[-1] if controllers else (POD_KIND, own_name)
         is_static = kind == "Node"
         if is_static:
-            kind, name = POD_KIND, self._hide_nodes(metadata["name"], is_bound=True)
+            kind, name = POD_KIND, self._hide_nodes(metadata["name"])
         key = WorkloadKey(metadata["namespace"], kind, name)
         is_pinned = self._controllers.setdefault(key, _Controller()).is_pinned
-        if is_pinned or selected or kind in (POD_KIND, DAEMON_SET):
-            self._bound.add(key)
 
         pools: frozenset[str] = frozenset()
         if pod.node_name in self._pool_names and (pod.priority or 0) >= 0:
@@ -226,13 +221,10 @@ class LiveWorkloads:
         matches: Sequence[EvaluatedWorkload],
         git: Mapping[EvaluatedWorkload, GitWorkload],
     ) -> dict[str, Json]:
-        controller = self._controllers[key]
-        is_bound = key in self._bound and not controller.is_listed
-
         def hide(name: str) -> str:
-            # With a match, Git shows the name.
-            return name if matches else self._hide_nodes(name, is_bound=is_bound)
+            return name if matches else self._hide_nodes(name)  # Otherwise Git shows the name.
 
+        controller = self._controllers[key]
         shown = key if controller.is_listed else key._replace(name=hide(key.name))
         fields = _build_header(WORKLOAD_KIND, shown)
         if owner := controller.owner:
@@ -265,25 +257,19 @@ class LiveWorkloads:
                 counts[_PodGroup(size, pools, is_daemon=True)] = len(filled)
         return counts
 
-    def _hide_nodes(self, name: str, *, is_bound: bool) -> str:
-        """Replace each run of words that identifies a node, as in `etcd-ip-10-0-1-2.internal`.
-
-        Unless the pods are bound to a node, a run without a digit is taken for a coincidence, as
-        with `celery-worker` and a node `worker`.
-        """
+    def _hide_nodes(self, name: str) -> str:
+        """Replace each run of words that identifies a node, as in `etcd-ip-10-0-1-2.internal`."""
         words, kept, start = name.replace(".", "-").split("-"), [], 0
-        is_revealing = False
         while start < len(words):
             ends = range(len(words), start, -1)
             end = next((i for i in ends if "-".join(words[start:i]) in self._node_words), None)
             kept.append(_NODE_PLACEHOLDER if end else words[start])
-            if end and (is_bound or any(map(str.isdigit, "".join(words[start:end])))):
-                is_revealing = True
             start = end or start + 1
-        return "-".join(kept) if is_revealing else name
+        return "-".join(kept) if _NODE_PLACEHOLDER in kept else name
 
 
-def _iter_selected_nodes(pod: Pod) -> Iterator[str]:
+def _iter_named_nodes(pod: Pod) -> Iterator[str]:
+    yield pod.node_name
     yield from (value for key, value in pod.node_selector if key == HOSTNAME_LABEL)
     for term in pod.required_node_affinity or ():
         by_label = (item for item in term.match_expressions if item.key == HOSTNAME_LABEL)

@@ -88,7 +88,7 @@ def describe_unused_records(clusters: Iterable[Cluster]) -> Iterator[str]:
     for cluster in clusters:
         # What has no environment gets no records even if the project has only one.
         is_environment = cluster.is_environment and cluster.variant != ""
-        if is_environment and cluster.snapshot.is_unnamed and not cluster.snapshot.is_own:
+        if is_environment and cluster.snapshot.has_unused_records:
             files.add(cluster.snapshot.file)
     for file in sorted(files):
         yield (

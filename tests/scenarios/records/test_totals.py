@@ -24,7 +24,7 @@ from tests.scenarios.records.builders import (
     read_nodes,
     read_quota,
 )
-from tests.usage.snapshot.builders import autoscaler, days_ago, live_node
+from tests.usage.snapshot.builders import autoscaler, days_ago, live_node, snapshot
 
 WEB, DB = build_app("web", 2), build_app("db", 1, "4Gi", kind="StatefulSet")
 QUOTA = build_quota({MEMORY: "20Gi"})
@@ -314,19 +314,22 @@ def test_refresh_keeps_an_empty_pool_only_while_the_configuration_extends_it(his
     assert "gpu" not in cluster.record({CONFIG: "{}"})
 
 
-def test_name_that_only_shares_a_word_with_a_node_is_kept(history, cluster):
+def test_only_a_listed_daemon_set_keeps_the_name_of_a_node(history, cluster):
     node = live_node(3, **{POOL: "general"})
-    node["metadata"]["name"] = "worker"
+    node["metadata"]["name"] = "odin"
     cluster.add(node)
-    celery = build_app("celery-worker", 1, "4Gi")
-    cluster.run(celery)
-    cluster.run(build_daemon("worker-agent"), nodes=["ip-10-1-2-1", "ip-10-1-2-2", "worker"])
-    selector = {"kubernetes.io/hostname": "worker"}
-    cluster.run(build_app("logs-worker", nodeSelector=selector), nodes=["worker"])
-    cluster.run(build_daemon("disk-worker", nodeSelector=selector), nodes=["worker"])
+    cluster.run(build_app("camera-odin"))
+    cluster.run(build_daemon("odin-agent"), nodes=["ip-10-1-2-1", "ip-10-1-2-2", "odin"])
+    selector = {"kubernetes.io/hostname": "odin"}
+    cluster.run(build_daemon("disk-odin", nodeSelector=selector), nodes=["odin"])
     text = cluster.record(write(WEB))
-    assert set(re.findall(r"[\w-]*NODE[\w-]*", text)) == {"logs-NODE", "disk-NODE"}
-    history.commit(write(WEB, celery))
+    assert set(re.findall(r"[\w-]*odin[\w-]*", text)) == {"odin-agent"}
     [nodes] = explain_nodes(history)["nodes"]
-    recorded = {item["name"].rpartition("/")[2] for item in nodes["snapshot"]["workloads"]}
-    assert recorded == {"worker-agent", "logs-NODE", "disk-NODE"}
+    recorded = sorted(item["name"].rpartition("/")[2] for item in nodes["snapshot"]["workloads"])
+    assert recorded == ["camera-NODE", "disk-NODE", "odin-agent"]
+
+
+def test_unnamed_snapshot_without_records_gets_no_sentence_about_them(history):
+    files = write(WEB, file="envs/dev/web.yaml") | write(WEB, QUOTA, file="envs/prod/web.yaml")
+    history.commit(files | {FILE: snapshot()})
+    assert "Recorded pods" not in read_output(history, "explain", "quota")

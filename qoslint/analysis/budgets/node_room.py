@@ -62,17 +62,18 @@ class NodeRoom:
         return self.by_basis[max(self.by_basis)]
 
     def omit_large_pods(self) -> NodeRoom:
-        """Return the room in which only a proof counts the pods that need a large machine."""
-        if not any(map(_needs_large_machine, self.by_basis[Basis.PROOF].shares)):
+        """Return the room without the pods that QOS801 finds too large for a small machine.
+
+        Those would always exceed `Basis.MACHINE`, and so hide every other problem that rests on it.
+        """
+        machine = self.by_basis.get(Basis.MACHINE)
+        if machine is None or not any(map(_needs_large_machine, machine.shares)):
             return self
-        by_basis = dict(self.by_basis)
-        for basis in by_basis.keys() - {Basis.PROOF}:
-            loads = {
-                profiles: load.with_shares(filterfalse(_needs_large_machine, load.shares))
-                for profiles, load in by_basis[basis].loads.items()
-            }
-            by_basis[basis] = ClusterLoads(loads, by_basis[basis].demand)
-        return NodeRoom(by_basis)
+        loads = {
+            profiles: load.with_shares(filterfalse(_needs_large_machine, load.shares))
+            for profiles, load in machine.loads.items()
+        }
+        return NodeRoom({**self.by_basis, Basis.MACHINE: ClusterLoads(loads, machine.demand)})
 
     @cached_property
     def excesses(self) -> Sequence[Excess]:

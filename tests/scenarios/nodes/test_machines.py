@@ -110,3 +110,15 @@ def test_pod_that_needs_a_large_machine_is_judged_on_it(history, memory, daemons
     assert [item["needed"] for item in nodes["keys"] if item["key"] == "memory"] == ["7800Mi"]
     assert check(3) == {"QOS801", "QOS815"}
     assert judge_change(history) == ["error"]
+
+
+def test_pod_that_needs_a_large_machine_hides_no_new_stall(history):
+    def write_apps(replicas):
+        large = build_app("large", 1, "3900Mi")
+        return write(
+            large, build_app("web", replicas, "1940Mi"), build_app("api", 1, "1940Mi", rolls=True)
+        )
+
+    history.commit(configure(SMALL | {"count": 3, "maxCount": 3}) | write_apps(1))
+    history.commit(write_apps(2))
+    assert judge_change(history) == ["warning"]

@@ -79,8 +79,10 @@ def restrict_cluster(
     if selected.issuperset(cluster.objects):
         return whole
 
+    ids = {obj.id for obj in selected}  # After a hypothetical edit, a workload has a copy.
+
     def select(workloads: Iterable[EvaluatedWorkload]) -> tuple[EvaluatedWorkload, ...]:
-        return tuple(item for item in workloads if item.workload.object in selected)
+        return tuple(item for item in workloads if item.workload.object.id in ids)
 
     part = replace(
         cluster,

@@ -295,3 +295,15 @@ def test_config_map_of_a_hook_takes_no_room_in_a_quota(repository, run, annotati
     repository.write(add_objects(quota) | {"charts/web/templates/cm.yaml": json.dumps(config_map)})
     findings = assert_second_run_is_cached(run).report.findings
     assert any(item.rule == "QOS803" for item in findings) is is_counted
+
+
+def test_amount_of_a_secret_below_an_empty_mapping_is_not_cached(repository, run):
+    sources = [{"kind": "Secret", "name": "sizes"}]
+    files = build_generated(kind="Secret") | {
+        "charts/web/values.yaml": "resources: {limits: {cpu: 1}}",
+        "app/web.yaml": helm_release("web", None, valuesFrom=sources, values={"resources": {}}),
+    }
+    repository.write(files)
+    [finding] = (item for item in run()[0].report.findings if item.rule == "QOS711")
+    assert finding.message.endswith("`limits.memory` from earlier values.")
+    assert not any("321Mi" in file.read_text() for file in run.directory.iterdir())

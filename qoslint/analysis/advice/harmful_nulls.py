@@ -161,24 +161,16 @@ def _iter_removals(
 
     The containers that get the defaults have no reliable name, since a post-renderer can change it.
     """
-    defaults = _select_amounts(unread.kept, nulls)
-    removed = defaults | _select_amounts(unread.kept_earlier, nulls)
+
+    def is_removed(key: FieldPath) -> bool:
+        return is_container_amount(key) and any(key[: len(null)] == null for null in nulls)
+
+    defaults = {find_amount_field(key): amount for key, amount in unread.kept if is_removed(key)}
+    earlier = map(find_amount_field, filter(is_removed, unread.kept_earlier))
+    removed = [*defaults, *earlier]
     for path, container in iter_authored_containers(evaluated.workload.pod_spec):
         if (evaluated.workload.object.name, container.get("name")) in unread.other_containers:
             continue
-        written = {field: str(get_at_path(container, ("resources", *field))) for field in removed}
-        if defaults.items() <= written.items():
-            for field, amount in removed.items():
-                if amount in (written[field], ""):  # Any other amount has another source.
-                    yield TemplateEdit((*path, "resources", *field), None)
-
-
-def _select_amounts(
-    amounts: Iterable[tuple[FieldPath, str]], nulls: Sequence[FieldPath]
-) -> dict[FieldPath, str]:
-    """Return the amounts that the nulls remove, by their field of `resources`."""
-    selected = {}
-    for key, amount in amounts:
-        if is_container_amount(key) and any(key[: len(null)] == null for null in nulls):
-            selected[find_amount_field(key)] = amount
-    return selected
+        written = {field: str(get_at_path(container, ("resources", *field))) for field in defaults}
+        if written == defaults:
+            yield from (TemplateEdit((*path, "resources", *field), None) for field in removed)

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from tests.builders import pod
 from tests.renderers.helm.builders import POD, chart
 
 pytestmark = pytest.mark.slow
@@ -160,6 +161,15 @@ def test_an_ignored_null_is_no_error_for_the_pod_of_an_operator(repository, memo
     assert "QOS201" in [item.rule for item in repository.check().findings]
 
 
+def test_an_ignored_null_excuses_no_other_error_under_a_path(repository):
+    annotations = "annotations: {qoslint.dev/expect-qos: Guaranteed}"
+    template = PROMETHEUS.replace("name: db", f"name: db, {annotations}")
+    files = WRAPPER | chart("web/charts/db", template=template, values=DEFAULTS)
+    files |= build_release() | {PROD: json.dumps(NULL), "other.yaml": pod("other")}
+    findings = repository.write(files).check("web").findings
+    assert [item.severity.name for item in findings if item.rule == "QOS101"] == ["ERROR"]
+
+
 def test_an_ignored_null_hides_no_misplaced_value(repository):
     values = {"db": NULL["db"] | {"resources": {"requests": {"cpu": "1"}}}}
     advice, _ = check(repository, WRAPPER | build_release() | {PROD: json.dumps(values)})
@@ -255,15 +265,9 @@ def layer_values(earlier, hard):
 def test_a_null_also_removes_what_earlier_values_set(repository, hard, expected, errors):
     report = repository.write(layer_values("{memory: 3Gi}", hard)).check()
     [finding] = [item for item in report.findings if item.rule == "QOS711"]
-    assert finding.message.endswith("default `cpu: 1`, and `memory: 3Gi` from earlier values.")
+    assert finding.message.endswith("default `cpu: 1`, and `memory` from earlier values.")
     assert expected in finding.help
     assert check(repository, {PROD: EMPTY.replace("{}", "null")}) == ([], errors)
-
-
-def test_an_earlier_value_is_shown_only_if_it_is_a_quantity(repository):
-    report = repository.write(layer_values("{memory: 3Gi hunter2}", "{pods: 9}")).check()
-    [finding] = [item for item in report.findings if item.rule == "QOS711"]
-    assert finding.message.endswith("and `memory` from earlier values.")
 
 
 def test_an_earlier_value_without_a_default_beside_it_is_not_reported(repository):

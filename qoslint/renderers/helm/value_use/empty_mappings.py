@@ -17,7 +17,6 @@ from typing import NamedTuple, TypeAlias
 from qoslint.core.fields import as_mapping
 from qoslint.core.run_cache import cache_for_run
 from qoslint.core.span import FieldPath, get_at_path, walk_fields
-from qoslint.k8s.api.quantity import QuantityError, quantity_from_json
 from qoslint.renderers.helm.rendering import collect_templates
 from qoslint.renderers.helm.resource_settings import RESOURCE_SECTIONS, is_resources_key
 from qoslint.renderers.helm.scopes import find_scope
@@ -130,28 +129,18 @@ def confirm_kept_defaults(
     confirmed = []
     for mapping, keys in surviving.items():
         if kept := [in_pods[key] for key in keys.defaults if key in in_pods]:
-            earlier = [in_pods[key] for key in keys.earlier if key in in_pods]
             scope, _ = find_scope(loaded.prepared.tree, mapping)
             item = UnreadKey(
                 mapping,
                 mapping,
                 kept=tuple((item.key, str(item.original)) for item in kept),
-                kept_earlier=tuple((item.key, _format_amount(item.original)) for item in earlier),
+                kept_earlier=tuple(key for key in keys.earlier if key in in_pods),
                 other_containers=list_other_containers(loaded, templates, kept),
                 is_for_subchart=bool(scope),
                 other_keys=tuple(_iter_other_keys(loaded.merged, mapping)),
             )
             confirmed.append(_add_nulls(item))
     return (yield from keep_working_nulls(loaded, confirmed, is_validated=is_validated))
-
-
-def _format_amount(value: object) -> str:
-    """Return "" for anything but a quantity, because the values may come from a Secret."""
-    try:
-        quantity_from_json(value)
-    except QuantityError:
-        return ""
-    return str(value)
 
 
 def _add_nulls(mapping: UnreadKey) -> UnreadKey:

@@ -3,8 +3,10 @@
 import json
 
 import pytest
+from click.testing import CliRunner
 
-from tests.builders import pod
+from qoslint.cli.main import cli
+from tests.builders import build_object
 from tests.renderers.helm.builders import POD, chart
 
 pytestmark = pytest.mark.slow
@@ -161,13 +163,16 @@ def test_an_ignored_null_is_no_error_for_the_pod_of_an_operator(repository, memo
     assert "QOS201" in [item.rule for item in repository.check().findings]
 
 
-def test_an_ignored_null_excuses_no_other_error_under_a_path(repository):
+def test_an_ignored_null_excuses_no_other_error_under_a_path(repository, monkeypatch):
     annotations = "annotations: {qoslint.dev/expect-qos: Guaranteed}"
     template = PROMETHEUS.replace("name: db", f"name: db, {annotations}")
     files = WRAPPER | chart("web/charts/db", template=template, values=DEFAULTS)
-    files |= build_release() | {PROD: json.dumps(NULL), "other.yaml": pod("other")}
-    findings = repository.write(files).check("web").findings
-    assert [item.severity.name for item in findings if item.rule == "QOS101"] == ["ERROR"]
+    files |= build_release() | {PROD: json.dumps(NULL)}
+    # The cluster needs an object that is loaded, but not selected.
+    files["other.yaml"] = json.dumps(build_object("ResourceQuota", "a", spec={"hard": {"pods": 9}}))
+    files[".qoslint.yaml"] = "clusters: [{name: prod, paths: [release.yaml, other.yaml]}]"
+    monkeypatch.chdir(repository.write(files).root)
+    assert "error QOS101" in CliRunner().invoke(cli, ["check", "web"]).stdout
 
 
 def test_an_ignored_null_hides_no_misplaced_value(repository):

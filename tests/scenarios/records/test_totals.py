@@ -4,8 +4,8 @@ import json
 import re
 
 import pytest
-import yaml
 
+from qoslint.source.document import load_yaml
 from tests.builders import build_object
 from tests.scenarios.nodes.builders import CONFIG, build_app, build_daemon, explain_nodes, write
 from tests.scenarios.quotas.builders import (
@@ -307,7 +307,7 @@ def test_refresh_keeps_an_empty_pool_only_while_the_configuration_extends_it(his
     assert "source: apps.yaml" in text
     assert text == cluster.record({})
     # Older versions reject a profile with a count of 0.
-    counts = {pool["name"]: pool.get("count") for pool in yaml.safe_load(text)["nodes"]}
+    counts = {pool["name"]: pool.get("count") for pool in load_yaml(text)["nodes"]}
     assert counts == {"general": 2, "gpu": None, "new": 1}
     [nodes] = explain_nodes(history)["nodes"]
     assert (nodes["profiles"], nodes["count"]) == (["general", "gpu", "new"], 3)

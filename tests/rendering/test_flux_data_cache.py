@@ -288,11 +288,13 @@ def test_model_finds_a_config_map_by_a_computed_name(repository, run, lookup):
 
 
 @pytest.mark.parametrize(("annotation", "is_counted"), [("helm.sh/hook", False), ("phase", True)])
-def test_config_map_of_a_hook_takes_no_room_in_a_quota(repository, run, annotation, is_counted):
-    config_map = json.loads(format_config_map("migration", "shop", {"MODE": "first"}))
-    config_map["metadata"]["annotations"] = {annotation: "pre-install"}
-    quota = dump_object("v1", "ResourceQuota", "team", "shop", spec={"hard": {"configmaps": "1"}})
-    repository.write(add_objects(quota) | {"charts/web/templates/cm.yaml": json.dumps(config_map)})
+@pytest.mark.parametrize(("kind", "limit"), [("ConfigMap", "1"), ("Secret", "0")])
+def test_hook_takes_no_room_in_a_quota(repository, run, kind, limit, annotation, is_counted):
+    hook = json.loads(dump_object("v1", kind, "migration", "shop", data={"MODE": "Zmlyc3Q="}))
+    hook["metadata"]["annotations"] = {annotation: "pre-install"}
+    hard = {f"{kind.lower()}s": limit}
+    quota = dump_object("v1", "ResourceQuota", "team", "shop", spec={"hard": hard})
+    repository.write(add_objects(quota) | {"charts/web/templates/hook.yaml": json.dumps(hook)})
     findings = assert_second_run_is_cached(run).report.findings
     assert any(item.rule == "QOS803" for item in findings) is is_counted
 

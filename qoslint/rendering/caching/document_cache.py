@@ -14,7 +14,7 @@ from qoslint.core.fields import as_mapping, get_field
 from qoslint.core.system.cache import Cache
 from qoslint.renderers.secrets import iter_scalars
 from qoslint.renderers.target import RedactedDocument, RenderedText, RenderOutput
-from qoslint.rendering.caching.render_cache import join_documents
+from qoslint.rendering.caching.render_cache import HOOKS_FIELD, join_documents
 from qoslint.rendering.caching.secret_references import RenderInputs, hide_document
 from qoslint.source.document import load_yaml_cached, try_load_yaml
 from qoslint.source.syntax.stream import split_documents
@@ -77,15 +77,17 @@ def extract_documents(
 def insert_documents(entry: RenderOutput, texts: Mapping[RedactedDocument, str]) -> RenderOutput:
     """Return a cache entry with the given texts in place of its redacted documents.
 
-    Each other ConfigMap gets its digest, so that an edit to it selects the pods that use it.
+    Each other ConfigMap gets its digest, so that an edit to it selects the pods that use it. A hook
+    gets its annotations, so that no quota counts it.
     """
     split = _split_texts(entry.texts, entry.redacted)
     for document in entry.redacted:
+        documents = split[document.text_name]
+        reduced = documents[document.number].replace(f'"{HOOKS_FIELD}":', '"annotations":')
         if document.digest:
-            documents = split[document.text_name]
-            reduced = as_mapping(load_yaml_cached(documents[document.number]))
-            marked = json.dumps({**reduced, _DIGEST_FIELD: document.digest}, ensure_ascii=False)
-            documents[document.number] = f"{marked}\n"
+            marked = {**as_mapping(load_yaml_cached(reduced)), _DIGEST_FIELD: document.digest}
+            reduced = json.dumps(marked, ensure_ascii=False) + "\n"
+        documents[document.number] = reduced
     for document, text in texts.items():
         split[document.text_name][document.number] = text
     return entry._replace(

@@ -153,6 +153,8 @@ def _hash_kind_filter(kind_filter: KindFilter) -> str:
     return hashlib.sha256(json.dumps([*map(sorted, kind_filter)]).encode()).hexdigest()
 
 
+HOOKS_FIELD = "qoslint.dev/hooks"
+"""The key in `metadata` that holds the hook annotations, until `document_cache` restores them."""
 _IDENTITY_FIELDS = frozenset({"apiVersion", "kind", "name", "namespace"})
 _DEPLOYER_GROUP = re.compile(r"(?:argoproj|fluxcd)\.io/v\d")
 _DATA_FIELDS = ("data", "stringData", "binaryData")
@@ -421,7 +423,7 @@ def _reduce_object(obj: Fields, heap_keys: Set[str]) -> Fields:
 
     metadata = select(obj.get("metadata"), _IDENTITY_FIELDS)
     if hooks := select(get_field(obj, "metadata", "annotations"), HOOK_ANNOTATIONS):
-        metadata["annotations"] = hooks  # A quota counts only the objects that last.
+        metadata[HOOKS_FIELD] = hooks
     reduced = {**select(obj, _IDENTITY_FIELDS), "metadata": metadata}
     if get_kind(obj) != "ConfigMap":
         return reduced

@@ -3,21 +3,28 @@
     Deployment shop/api                         Deployment shop/api, by its kind and name
     StatefulSet shop/prometheus-main            Prometheus shop/main, by the name of its pods
     Deployment shop/x, owned by Widget shop/w   Widget shop/w, if that owns nothing else
+    Deployment shop/camera-NODE928              Deployment shop/camera-odin, by `mask_node`
 
 `qoslint snapshot` and the commands that read its file match in the same way.
 """
 
 from __future__ import annotations
 
+import re
+import zlib
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from operator import attrgetter
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.admission.pod_names import PodOwnerIndex, build_pod_owner
+from qoslint.cluster.admission.pod_names import PodOwner, PodOwnerIndex, build_pod_owner
 from qoslint.cluster.manifests.records import WorkloadKey
 from qoslint.core.grouping import group_by
 
+NODE_MASK = "NODE"
+"""What stands for a node in a recorded name. No Kubernetes object has capitals there."""
+WORD = re.compile(r"[^.-]+")
+_MAX_NAME_LENGTH = 253
 _PLAIN_KINDS = frozenset({"DaemonSet", "Deployment", "Pod", "ReplicaSet", "StatefulSet"})
 
 
@@ -26,18 +33,40 @@ def build_workload_key(evaluated: EvaluatedWorkload) -> WorkloadKey:
     return WorkloadKey(evaluated.namespace, evaluated.workload.object.kind, evaluated.workload.name)
 
 
+def mask_node(words: str) -> str:
+    """Return what replaces the words that name a node.
+
+    The checksum recognizes the name once Git has it, but is too short to tell what the name is.
+    """
+    return f"{NODE_MASK}{zlib.crc32(ascii(words).encode()) % 1000}"
+
+
+def _iter_spellings(name: str, prefixes: Iterable[str]) -> Iterator[str]:
+    """Yield a name, and each form of it in which some words after one of `prefixes` are masked."""
+    yield name
+    for prefix in filter(name.startswith, prefixes):
+        for word in WORD.finditer(name, len(prefix), _MAX_NAME_LENGTH):
+            yield prefix + mask_node(name[len(prefix) : word.end()]) + name[word.end() :]
+
+
 def match_controllers(
     owners: Mapping[WorkloadKey, WorkloadKey | None], workloads: Iterable[EvaluatedWorkload]
 ) -> dict[WorkloadKey, Sequence[EvaluatedWorkload]]:
     """Return the workloads of each live controller. `owners` has the owner of each controller."""
+    prefixes: dict[str, set[str]] = defaultdict(set)
+    for key in (*owners, *owners.values()):
+        if key and NODE_MASK in key.name:
+            prefixes[key.namespace].add(key.name.partition(NODE_MASK)[0])
     by_object: dict[WorkloadKey, list[EvaluatedWorkload]] = defaultdict(list)
-    operated = []
+    by_owner: dict[PodOwner, list[EvaluatedWorkload]] = defaultdict(list)
     for item in workloads:
         for obj in {item.workload.object, item.workload.controller}:
-            by_object[WorkloadKey(item.namespace, obj.kind, obj.name)].append(item)
+            for name in _iter_spellings(obj.name, prefixes[item.namespace]):
+                by_object[WorkloadKey(item.namespace, obj.kind, name)].append(item)
         if item.workload.built:
-            operated.append(item)
-    by_owner = group_by(operated, build_pod_owner)
+            operated = build_pod_owner(item)
+            for name in _iter_spellings(operated.pod_name, prefixes[item.namespace]):
+                by_owner[operated._replace(pod_name=name)].append(item)
     indexes = {
         namespace: PodOwnerIndex(own)
         for namespace, own in group_by(by_owner, attrgetter("namespace")).items()
@@ -50,7 +79,7 @@ def match_controllers(
         is_from_operator = owner is not None or key.kind not in _PLAIN_KINDS
         if not found and is_from_operator and key.namespace in indexes:
             named = indexes[key.namespace].find_by_workload(*key)
-            found = [item for pod_owner in named for item in by_owner[pod_owner]]
+            found = [*dict.fromkeys(item for pod_owner in named for item in by_owner[pod_owner])]
         if not found and owner and owned[owner] == 1 and len(by_object.get(owner, ())) == 1:
             found = by_object[owner]
         matches[key] = found

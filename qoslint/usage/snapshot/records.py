@@ -7,15 +7,22 @@ no container, label or selector, so a restart or a new image changes nothing.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from functools import cache
+from itertools import combinations_with_replacement
 from operator import attrgetter
 from typing import NamedTuple
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.lifecycle import has_finishing_pods
 from qoslint.cluster.admission.pod_names import POD_KIND
-from qoslint.cluster.admission.recorded_owners import build_workload_key, match_controllers
+from qoslint.cluster.admission.recorded_owners import (
+    NODE_MASK,
+    WORD,
+    build_workload_key,
+    mask_node,
+    match_controllers,
+)
 from qoslint.cluster.manifests.owners import iter_controllers
 from qoslint.cluster.manifests.records import Scaled, WorkloadKey
 from qoslint.cluster.nodes.placement import DAEMON_SET, HOSTNAME_LABEL
@@ -38,9 +45,6 @@ from qoslint.k8s.api.scheduling import (
 )
 from qoslint.k8s.api.workloads import decode_pod_spec
 from qoslint.usage.snapshot.objects import NodePool, selects_nodes_by_name
-
-_NODE_PLACEHOLDER = "NODE"
-"""What stands for a node in a name. No Kubernetes object has capitals there, so it matches none."""
 
 
 class GitWorkload(NamedTuple):
@@ -145,8 +149,8 @@ class LiveWorkloads:
         own_name = metadata.get("generateName", "").rstrip("-") or metadata["name"]
         kind, name = controllers[-1] if controllers else (POD_KIND, own_name)
         is_static = kind == "Node"
-        if is_static:
-            kind, name = POD_KIND, self._hide_nodes(metadata["name"])
+        if is_static:  # The copies on all nodes get one name.
+            kind, name = POD_KIND, self._hide_nodes(metadata["name"], lambda _: NODE_MASK)
         key = WorkloadKey(metadata["namespace"], kind, name)
         is_pinned = self._controllers.setdefault(key, _Controller()).is_pinned
 
@@ -257,15 +261,16 @@ class LiveWorkloads:
                 counts[_PodGroup(size, pools, is_daemon=True)] = len(filled)
         return counts
 
-    def _hide_nodes(self, name: str) -> str:
-        """Replace each run of words that identifies a node, as in `etcd-ip-10-0-1-2.internal`."""
-        words, kept, start = name.replace(".", "-").split("-"), [], 0
-        while start < len(words):
-            ends = range(len(words), start, -1)
-            end = next((i for i in ends if "-".join(words[start:i]) in self._node_words), None)
-            kept.append(_NODE_PLACEHOLDER if end else words[start])
-            start = end or start + 1
-        return "-".join(kept) if _NODE_PLACEHOLDER in kept else name
+    def _hide_nodes(self, name: str, mask: Callable[[str], str] = mask_node) -> str:
+        """Mask the part of a name that identifies nodes, as in `etcd-ip-10-0-1-2.internal`."""
+        dashed = name.replace(".", "-")
+        pairs = combinations_with_replacement(WORD.finditer(name), 2)
+        runs = ((first.start(), last.end()) for first, last in pairs)
+        found = [(start, end) for start, end in runs if dashed[start:end] in self._node_words]
+        if not found:
+            return name
+        start, end = found[0][0], max(end for _, end in found)
+        return name[:start] + mask(name[start:end]) + name[end:]
 
 
 def _iter_named_nodes(pod: Pod) -> Iterator[str]:

@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from qoslint.cluster.admission.recorded_owners import mask_node
 from qoslint.source.document import load_yaml
 from tests.builders import build_object
 from tests.scenarios.nodes.builders import CONFIG, build_app, build_daemon, explain_nodes, write
@@ -314,10 +315,14 @@ def test_refresh_keeps_an_empty_pool_only_while_the_configuration_extends_it(his
     assert "gpu" not in cluster.record({CONFIG: "{}"})
 
 
-def test_only_a_listed_daemon_set_keeps_the_name_of_a_node(history, cluster):
+def add_node(cluster, name):
     node = live_node(3, **{POOL: "general"})
-    node["metadata"]["name"] = "odin"
+    node["metadata"]["name"] = name
     cluster.add(node)
+
+
+def test_only_a_listed_daemon_set_keeps_the_name_of_a_node(history, cluster):
+    add_node(cluster, "odin")
     cluster.run(build_app("camera-odin"))
     cluster.run(build_daemon("odin-agent"), nodes=["ip-10-1-2-1", "ip-10-1-2-2", "odin"])
     selector = {"kubernetes.io/hostname": "odin"}
@@ -326,7 +331,30 @@ def test_only_a_listed_daemon_set_keeps_the_name_of_a_node(history, cluster):
     assert set(re.findall(r"[\w-]*odin[\w-]*", text)) == {"odin-agent"}
     [nodes] = explain_nodes(history)["nodes"]
     recorded = sorted(item["name"].rpartition("/")[2] for item in nodes["snapshot"]["workloads"])
-    assert recorded == ["camera-NODE", "disk-NODE", "odin-agent"]
+    assert recorded == [f"camera-{mask_node('odin')}", f"disk-{mask_node('odin')}", "odin-agent"]
+
+
+@pytest.mark.parametrize("name", ["odin", "odin-web", "a-odin.lan", "odin-to-ip-10-1-2-1-sync"])
+def test_workload_with_the_name_of_a_node_counts_once_when_git_adopts_it(history, shop, name):
+    add_node(shop, "odin.lan")
+    shop.run(build_app(name, 3))
+    assert "odin" not in shop.record(write(WEB, DB))
+    history.commit(write(WEB, DB, build_app(name.replace("odin", "thor"), 3)))
+    assert read_quota(history) == read_nodes(history)["general"] == ("9Gi", "3Gi")
+    history.commit(write(WEB, DB, build_app(name, 3)))
+    assert read_quota(history) == read_nodes(history)["general"] == ("9Gi", "0")
+
+
+def test_custom_resource_with_the_name_of_a_node_counts_once_when_git_adopts_it(history, cluster):
+    add_node(cluster, "odin")
+    owner = build_owner("Prometheus", "odin", "monitoring.coreos.com/v1")
+    for name in ("prometheus-odin", "prometheus-odin-shard-1"):
+        cluster.run(build_app(name, kind="StatefulSet"), ownerReferences=[owner])
+    assert "odin" not in cluster.record({})
+    spec = {"shards": 2, "resources": {"requests": {"memory": "1Gi"}}}
+    prometheus = build_object("Prometheus", "odin", "shop", spec=spec)
+    history.commit(write(prometheus | {"apiVersion": owner["apiVersion"]}))
+    assert read_nodes(history)["general"][1] == "0"
 
 
 def test_unnamed_snapshot_without_records_gets_no_sentence_about_them(history):

@@ -53,7 +53,6 @@ def iter_node_problems(whole: EvaluatedCluster) -> Iterator[Problem]:
     cluster, records = whole.cluster, whole.cluster.snapshot.records
     can_warn = records and records.is_recent and any(node.has_maximum for node in cluster.nodes)
     room = compute_node_room(whole, Basis.RECORDS if can_warn else Basis.MACHINE)
-    room = room.omit_large_pods()
     checked = {item.workload.object for item in whole.workloads}
 
     def add_basis(problem: Problem, basis: Basis, load: NodeLoad, key: NodeKey) -> Problem:

@@ -12,12 +12,10 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import filterfalse
 from operator import attrgetter
 from typing import NamedTuple
 
-from qoslint.analysis.budgets.loads import Share
-from qoslint.analysis.budgets.node_shares import NodeShare, count_node_total
+from qoslint.analysis.budgets.node_shares import count_node_total
 from qoslint.analysis.budgets.nodes import (
     BlockedPods,
     ClusterLoads,
@@ -60,20 +58,6 @@ class NodeRoom:
     def last(self) -> ClusterLoads:
         """The loads for the last basis."""
         return self.by_basis[max(self.by_basis)]
-
-    def omit_large_pods(self) -> NodeRoom:
-        """Return the room without the pods that QOS801 finds too large for a small machine.
-
-        Those would always exceed `Basis.MACHINE`, and so hide every other problem that rests on it.
-        """
-        machine = self.by_basis.get(Basis.MACHINE)
-        if machine is None or not any(map(_needs_large_machine, machine.shares)):
-            return self
-        loads = {
-            profiles: load.with_shares(filterfalse(_needs_large_machine, load.shares))
-            for profiles, load in machine.loads.items()
-        }
-        return NodeRoom({**self.by_basis, Basis.MACHINE: ClusterLoads(loads, machine.demand)})
 
     @cached_property
     def excesses(self) -> Sequence[Excess]:
@@ -122,10 +106,6 @@ def compute_node_room(whole: EvaluatedCluster, last: Basis) -> NodeRoom:
     else:
         loads = _add_records(room.last, whole)
     return room if loads is None else NodeRoom({**room.by_basis, last: loads})
-
-
-def _needs_large_machine(share: Share) -> bool:
-    return isinstance(share, NodeShare) and share.needs_large_machine
 
 
 def _add_records(loads: ClusterLoads, whole: EvaluatedCluster) -> ClusterLoads | None:

@@ -148,6 +148,17 @@ class NodeLoad(Load):
         return any(share.origin is not Origin.GIT for share in self.shares)
 
     @cached_property
+    def oversized(self) -> frozenset[Share]:
+        """The shares that need larger machines than these, as QOS801 reports.
+
+        They count toward the sums, but take no slots: their lack of one would hide any other lack.
+        """
+        if all(pool.is_largest for pool in self.pools.values()):
+            return frozenset()
+        defined = (share for share in self.shares if isinstance(share, NodeShare))
+        return frozenset(share for share in defined if share.needs_large_machine)
+
+    @cached_property
     def excess(self) -> Mapping[str, int]:
         """What is missing by either proof. `SLOTS` has the number of pods without a slot."""
         missing = {item.key: item.excess for item in self.shortfalls}
@@ -195,7 +206,8 @@ class NodeLoad(Load):
             size = share.compute_usage(key, 1)
             if size and key in self.budget.limits:
                 bounds.append(BlockedPods(share, self._room[key] // size, key))
-                bounds.append(BlockedPods(share, self._get_slots(key)[size].spare, key))
+                if slots := self._get_slots(key).get(size):
+                    bounds.append(BlockedPods(share, slots.spare, key))
         bounds.append(BlockedPods(share, self._count_own_slots(share, keys).spare, SLOTS))
         return min(bounds, key=attrgetter("spare"))
 
@@ -226,7 +238,7 @@ class NodeLoad(Load):
 
     @cached_property
     def _replicas(self) -> Sequence[PlacedShare]:
-        return [share for share in self.shares if not share.is_daemon]
+        return [share for share in self.shares if not (share.is_daemon or share in self.oversized)]
 
     @cached_property
     def _defined(self) -> Sequence[NodeShare]:
@@ -238,7 +250,7 @@ class NodeLoad(Load):
         """What the DaemonSets take of one node, by profile and key."""
         usage = {name: Counter[str]() for name in self.pools}
         for share in self.shares:
-            if share.is_daemon:
+            if share.is_daemon and share not in self.oversized:
                 for name in share.profiles & self.profiles:
                     usage[name].update({key: share.compute_usage(key, 1) for key in share.usage})
         return usage
@@ -259,7 +271,8 @@ class NodeLoad(Load):
             return self._slots[key]
         counts = Counter[int]()
         for share in cast("Sequence[PlacedShare]", self.demand.list_users(key)):
-            if not share.is_daemon and (size := share.compute_usage(key, 1)):
+            size = share.compute_usage(key, 1)
+            if size and not (share.is_daemon or share in self.oversized):
                 counts[size] += share.count
         by_size: dict[int, Slots] = {}
         pods, tightest = counts.total(), None

@@ -13,7 +13,7 @@ from qoslint.analysis.budgets.node_balances import NodeBalance, list_node_balanc
 from qoslint.analysis.budgets.node_problems import suggest_room
 from qoslint.analysis.budgets.node_room import compute_node_room
 from qoslint.analysis.budgets.node_shares import NodeShare, has_several_environments
-from qoslint.analysis.budgets.nodes import ClusterLoads, NodeLoad, compute_node_loads
+from qoslint.analysis.budgets.nodes import NodeLoad, compute_node_loads
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.assembly.cluster import Cluster
 from qoslint.core.results.doubts import Doubt, DoubtKind
@@ -46,7 +46,7 @@ class NodeEvidence:
         basis, before = violation.basis, clusters.before
         old, new = self._index_pairs(clusters, basis)[nodes.profiles]
         former = _list_former_profiles(clusters, nodes.profiles)
-        excesses = _compute_loads(before, basis).excesses if before else {}
+        excesses = compute_node_room(before, basis).last.excesses if before else {}
         overlapping = [load for profiles, load in excesses.items() if profiles & former]
         yield LoadChange(old.total if old else None, new.total, overlapping)
 
@@ -164,13 +164,9 @@ def _list_former_profiles(clusters: ClusterPair, profiles: frozenset[str]) -> se
 
 def has_blocked_update(cluster: EvaluatedCluster, profiles: frozenset[str], basis: Basis) -> bool:
     """Return whether an update stalls on some nodes, as it does where the replicas do not fit."""
-    loads = _compute_loads(cluster, basis)
+    loads = compute_node_room(cluster, basis).last
     full = (*loads.excesses, *(load.profiles for load, _ in loads.stalled_updates))
     return not all(map(profiles.isdisjoint, full))
-
-
-def _compute_loads(cluster: EvaluatedCluster, basis: Basis) -> ClusterLoads:
-    return compute_node_room(cluster, basis).omit_large_pods().last
 
 
 def _drop_keys(share: Share, keys: Iterable[str]) -> Share:

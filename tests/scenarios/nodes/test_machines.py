@@ -104,8 +104,10 @@ def test_pod_that_needs_a_large_machine_is_judged_on_it(history, memory, daemons
         result = history.run("check", "--select=QOS801,QOS815", "--format=json")
         return {item["rule"] for item in json.loads(result.stdout)["findings"]}
 
-    assert check(1) == check(2) == {"QOS801"}
-    assert judge_change(history) == []
+    assert check(1) == {"QOS801"}
+    assert "no room is left for even one pod of" in read_output(history, "explain", "nodes")
+    assert check(2) == {"QOS801", "QOS815"}
+    assert judge_change(history) == ["warning"]
     [nodes] = explain_nodes(history)["nodes"]
     assert [item["needed"] for item in nodes["keys"] if item["key"] == "memory"] == ["7800Mi"]
     assert check(3) == {"QOS801", "QOS815"}
@@ -122,3 +124,4 @@ def test_pod_that_needs_a_large_machine_hides_no_new_stall(history):
     history.commit(configure(SMALL | {"count": 3, "maxCount": 3}) | write_apps(1))
     history.commit(write_apps(2))
     assert judge_change(history) == ["warning"]
+    assert "no room is left for a rollout" in read_output(history, "explain", "nodes")

@@ -154,10 +154,12 @@ def _suggest_maximum(balance: NodeBalance) -> Iterator[str]:
 
 
 def describe_lack_of_room(balance: NodeBalance, style: Style) -> Iterator[str]:
-    """Yield a sentence if the replicas do not fit, or else those about the blocked rollouts."""
+    """Yield a sentence if the replicas do not fit, or else those about single workloads."""
     if balance.excess:
         yield f"The pods {describe_shortage(balance.excess)}."
         return
+    if large := sorted(share.label for share in balance.load.oversized if share.count):
+        yield f"{NO_ROOM[Basis.MACHINE]} even one pod of {join_names(large, style)}."
     for lack, items in group_by(balance.blocked, lambda item: NO_ROOM[item.basis]).items():
         yield f"{lack} a rollout of {join_names([item.share.label for item in items], style)}."
 

@@ -74,6 +74,12 @@ class LoadChange:
     forerunners: Sequence[Load] = ()
     """Other loads of the base whose excess this one may continue, as after a rename."""
 
+    def at_peak(self, name: str) -> LoadChange:
+        """Return the change to the loads that `Load.at_peak` gives."""
+        before = self.before and self.before.at_peak(name)
+        forerunners = [load.at_peak(name) for load in self.forerunners]
+        return LoadChange(before, self.after.at_peak(name), forerunners)
+
     @property
     def had_room(self) -> bool:
         """Whether the base shows no excess."""

@@ -30,6 +30,8 @@ from qoslint.k8s.api.pod import ResourceList
 from qoslint.k8s.api.quantity import ZERO, Quantity
 
 _Share = TypeVar("_Share", bound="Share")
+ALL_JOBS = "Jobs"
+"""What stands for the Jobs of a demand in place of a `Share.name`, since they run together."""
 
 
 class Origin(StrEnum):
@@ -310,6 +312,16 @@ class Load:
     def with_jobs(self) -> Self:
         """Return the load while the Jobs run."""
         return self.with_demand(self.demand.with_jobs)
+
+    def at_peak(self, name: str) -> Self:
+        """Return the load while one workload scales to its maximum, is updated, or runs."""
+        if name == ALL_JOBS:
+            return self.with_jobs()
+        shares: list[Share] = [share for share in self.demand.recurring if share.name == name]
+        for share in self.demand.shares:
+            most = share.max_count if share.scalers else share.count + share.surge.pods
+            shares.append(replace(share, count=most) if share.name == name else share)
+        return self.with_shares(shares)
 
     @cached_property
     def shortfalls(self) -> tuple[Shortfall, ...]:

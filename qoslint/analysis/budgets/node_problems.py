@@ -269,7 +269,7 @@ def _report_capped_autoscaler(blockage: Blockage, cluster: Cluster) -> Problem:
     is_checked = not obj.is_under(cluster.context_paths)
     label = f"{obj.kind} {cluster.qualified_name(obj)}"
     remedy = f"Lower the maximum replicas to {most} or less" if most else "Make room on the nodes"
-    return BuiltinProblem(
+    problem = BuiltinProblem(
         obj.field_ref(scaler.max_path) if is_checked else _locate_field(share.object, "replicas"),
         f"{label} {CANNOT[basis]} scale {share.label} to {format_count(share.max_count, 'pod')}: "
         f"{_describe_lack(load, blocked.key)} for more than {most}.",
@@ -277,8 +277,10 @@ def _report_capped_autoscaler(blockage: Blockage, cluster: Cluster) -> Problem:
         object_label=label if is_checked else share.label,
         help=f"{remedy}. {_suggest_more(load, blocked.key)}",
         contributors=_list_all_contributors(load, cluster),
-        missing=(SLOTS, share.max_count - most),
     )
+    if basis is Basis.PROOF:
+        return problem
+    return replace(problem, full_nodes=FullNodes(load.profiles), peak_of=share.name)
 
 
 def _describe_lack(load: NodeLoad, key: NodeKey) -> str:

@@ -102,6 +102,8 @@ class BudgetEvidence:
             before = clusters.before
             return not (before and has_blocked_update(before, nodes.profiles, violation.basis))
         changes = budgets.iter_changes(violation, clusters)
+        if violation.peak_of:
+            return any(change.at_peak(violation.peak_of).is_worse for change in changes)
         return any(change.is_worse or self._has_resumed_part(change.after) for change in changes)
 
     def _has_resumed_part(self, load: Load) -> bool:

@@ -80,7 +80,7 @@ def _identify(bound: BoundProblem) -> Hashable:
     # Which workload a problem about a budget names depends on the amounts.
     quota = problem.exceeded_quota.object if problem.exceeded_quota else None
     subject = problem.full_nodes or quota or (problem.ref.object, bound.affected.label)
-    return bound.rule.page.code, bound.affected.cluster, problem.severity, subject
+    return bound.rule.page.code, bound.affected.cluster, problem.severity, problem.basis, subject
 
 
 def _add_doubt(bound: BoundProblem) -> BoundProblem:

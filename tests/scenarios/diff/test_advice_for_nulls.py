@@ -14,6 +14,7 @@ from tests.renderers.helm.test_working_nulls import (
     WRAPPER,
     build_release,
 )
+from tests.scenarios.records.builders import build_record, record
 
 pytestmark = pytest.mark.slow
 
@@ -72,6 +73,18 @@ def test_only_what_both_versions_of_helm_reject_blocks(history, before, change, 
     assert history.status("check", "--since=HEAD~1", "--require-complete") == status
     if not status:
         assert history.status("check") == 0
+
+
+def test_records_do_not_confirm_an_excess_that_depends_on_a_null(history):
+    files = WRAPPER | build_release() | build_values("{memory: 1Gi}") | TWO_PODS | DEFAULT_LIMIT
+    others = build_record(each={"limits.memory": "1Gi"})
+    history.commit(files | build_quota("{pods: 99}") | record(others))
+    history.commit(build_quota("{limits.memory: 3Gi}"))
+
+    result = history.run("check", "--since=HEAD~1")
+
+    assert "warning QOS803" in result.stdout
+    assert result.exit_code == 0
 
 
 def build_application(name, values_file):

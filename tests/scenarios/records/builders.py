@@ -1,13 +1,14 @@
-"""A cluster for `qoslint snapshot` to read, without a server."""
+"""Records, and a cluster for `qoslint snapshot` to read without a server."""
 
 import copy
 import re
 
+from qoslint.config.records import API_VERSION
 from qoslint.usage.snapshot.kubectl import RequestError
 from tests.builders import build_object
-from tests.scenarios.nodes.builders import explain_nodes
+from tests.scenarios.nodes.builders import build_pool, explain_nodes
 from tests.scenarios.quotas.builders import explain_quotas
-from tests.usage.snapshot.builders import live_node
+from tests.usage.snapshot.builders import days_ago, live_node, snapshot
 
 FILE = "qoslint-snapshot.yaml"
 POOL = "eks.amazonaws.com/nodegroup"
@@ -17,6 +18,17 @@ _LIST = re.compile(r".*?(?:/namespaces/([\w-]+))?/(\w+)\?limit=\d+")
 
 def build_owner(kind, name, api_version="apps/v1"):
     return {"apiVersion": api_version, "kind": kind, "name": name, "controller": True}
+
+
+def build_record(name="db", kind="RecordedWorkload", **fields):
+    header = {"apiVersion": API_VERSION, "kind": kind}
+    own = {"of": "StatefulSet", "pods": 10, "each": {MEMORY: "1Gi"}, "pools": ["general"]}
+    return {**header, "metadata": {"name": name, "namespace": "shop"}, **own, **fields}
+
+
+def record(*records, age=0, **sections):
+    nodes = [build_pool(maximum=None)]
+    return {FILE: snapshot(objects=records, nodes=nodes, date=days_ago(age), **sections)}
 
 
 class FakeCluster:

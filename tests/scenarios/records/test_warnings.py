@@ -5,8 +5,7 @@ import random
 
 import pytest
 
-from qoslint.config.records import API_VERSION
-from tests.scenarios.nodes.builders import CONFIG, build_app, build_pool, write
+from tests.scenarios.nodes.builders import CONFIG, build_app, write
 from tests.scenarios.quotas.builders import (
     build_autoscaler,
     build_batch,
@@ -14,8 +13,15 @@ from tests.scenarios.quotas.builders import (
     build_quota,
     read_output,
 )
-from tests.scenarios.records.builders import FILE, MEMORY, read_nodes, read_quota
-from tests.usage.snapshot.builders import days_ago, snapshot
+from tests.scenarios.records.builders import (
+    FILE,
+    MEMORY,
+    build_record,
+    read_nodes,
+    read_quota,
+    record,
+)
+from tests.usage.snapshot.builders import days_ago
 
 MAXIMUM = {"nodes": [{"name": "general", "maxCount": 2}]}
 BUDGETS = {
@@ -24,17 +30,6 @@ BUDGETS = {
 }
 """Each has room for 16Gi."""
 each_budget = pytest.mark.parametrize("rule", BUDGETS)
-
-
-def build_record(name="db", kind="RecordedWorkload", **fields):
-    header = {"apiVersion": API_VERSION, "kind": kind}
-    own = {"of": "StatefulSet", "pods": 10, "each": {MEMORY: "1Gi"}, "pools": ["general"]}
-    return {**header, "metadata": {"name": name, "namespace": "shop"}, **own, **fields}
-
-
-def record(*records, age=0, **sections):
-    nodes = [build_pool(maximum=None)]
-    return {FILE: snapshot(objects=records, nodes=nodes, date=days_ago(age), **sections)}
 
 
 def check(history, *arguments):
@@ -111,6 +106,43 @@ def test_edit_is_told_about_further_pods_only_if_they_lack_more_room(history, ru
     assert check(history, "--since=HEAD~1") == []
     history.commit(write(*build(12)))
     assert len(check(history, "--since=HEAD~1")) == 1
+
+
+@each_budget
+@pytest.mark.parametrize(
+    "build",
+    [
+        lambda memory: [build_app("web", 2, memory, rolls=True)],
+        lambda memory: [build_app("web", 2, memory), build_autoscaler("web", 2, 3)],
+    ],
+)
+def test_change_that_leaves_only_further_pods_without_room_is_not_told(history, rule, build):
+    history.commit(BUDGETS[rule] | record(build_record()) | write(*build("3500Mi")))
+    [before] = check(history)
+    history.commit(write(*build("2500Mi")))
+    [after] = check(history)
+    assert ("Deployment" in before["message"], "Deployment" in after["message"]) == (False, True)
+    assert check(history, "--since=HEAD~1") == []
+
+
+@pytest.mark.parametrize("kind", ["Job", "CronJob"])
+@pytest.mark.parametrize(("replicas", "findings"), [(7, 0), (4, 1)])
+def test_run_without_room_is_told_only_if_it_had_more(history, kind, replicas, findings):
+    run = write(build_batch("sync", "2Gi", kind=kind), file="sync.yaml")
+    files = BUDGETS["QOS803"] | record(build_record()) | run
+    history.commit(files | write(build_app("web", replicas)))
+    history.commit(write(build_app("web", 5)))
+    assert len(check(history)) == 1
+    assert len(check(history, "--since=HEAD~1")) == findings
+
+
+@each_budget
+def test_growth_is_told_about_further_pods_of_a_neighbor_only_once(history, rule):
+    scaled = write(build_app("web"), build_autoscaler("web", 1, 5))
+    history.commit(BUDGETS[rule] | record(build_record()) | scaled)
+    for replicas, findings in ((2, 1), (3, 0)):
+        history.commit(write(build_app("api", replicas), file="api.yaml"))
+        assert len(check(history, "--since=HEAD~1")) == findings
 
 
 @each_budget

@@ -49,7 +49,6 @@ from qoslint.k8s.api.pod import SYSTEM_CRITICAL_PRIORITY
 from qoslint.plugin.pods import PodView
 from qoslint.plugin.workloads import AdmittedWorkload, NamespaceView, ObjectView, WorkloadView
 from qoslint.source.document import Document, DocumentKey, InvalidDocument
-from qoslint.usage.sizing import MeasuredRequest
 
 if TYPE_CHECKING:
     from qoslint.analysis.declared_claims import DeclaredClaim
@@ -58,6 +57,7 @@ if TYPE_CHECKING:
     from qoslint.diff.records import LostSettings, RestoredValue, WorkloadChange
     from qoslint.diff.references import BrokenReference, UndefinedVariable
     from qoslint.diff.upgrades import Upgrade
+    from qoslint.usage.sizing import MeasuredRequest
 
 
 class AffectedObject(NamedTuple):

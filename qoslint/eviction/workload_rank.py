@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 from typing import NamedTuple
 
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
-from qoslint.cluster.admission.pod_evaluation import evaluate_pod
 from qoslint.cluster.admission.pod_names import build_pod_owner
 from qoslint.cluster.nodes.kubelet import Kubelet
 from qoslint.core.errors import UsageError
@@ -91,23 +89,6 @@ def rank_workload(
         if rows:
             measured = query.get_measurements(cluster)
             yield WorkloadRank(node_ranking, measured, rows)
-
-
-def replace_workload(
-    evaluated: EvaluatedWorkload, after: EvaluatedWorkload, cluster: EvaluatedCluster
-) -> EvaluatedCluster:
-    """Return a copy of the cluster with `evaluated` replaced by `after`."""
-    evaluations = []
-    for evaluation, workloads in cluster.evaluations:
-        if remaining := tuple(entry for entry in workloads if entry is not evaluated):
-            evaluations.append((evaluation, remaining))
-    if after.effective and (edited := evaluate_pod(after.effective, cluster.kubelets)):
-        evaluations.append((edited, (after,)))
-    return replace(
-        cluster,
-        workloads=tuple(after if entry is evaluated else entry for entry in cluster.workloads),
-        evaluations=tuple(evaluations),
-    )
 
 
 def retarget_query(

@@ -188,8 +188,11 @@ class GoTemplateEngine:
             if self._is_over_budget:
                 self.is_reliable = False
                 raise TemplateError("the Go templates of this repository exceed 60 s or 200 MB")
-            self._queue[job] = None
-            raise _PendingError
+            cached = None if job in self._queue else self._cache.get(self._build_key(job))
+            if cached is None:
+                self._queue[job] = None
+                raise _PendingError
+            self._record(job, decode_record(cached))
         return self._outputs[job]
 
     @property
@@ -197,7 +200,7 @@ class GoTemplateEngine:
         return self._seconds > _MAX_TOTAL_SECONDS or self._length > _MAX_TOTAL_LENGTH
 
     def _evaluate_queue(self) -> None:
-        batches = _split_into_batches(self._take_uncached_jobs())
+        batches, self._queue = _split_into_batches([*self._queue]), {}
         try:
             while batches and not self._is_over_budget:
                 failed = self._evaluate_batches(batches, self._find_helm())
@@ -206,20 +209,6 @@ class GoTemplateEngine:
             self.is_reliable = False
             for job in chain.from_iterable(batches):
                 self._outputs[job] = _Failure(str(error))
-
-    def _take_uncached_jobs(self) -> list[_Job]:
-        """Empty the queue. Record the output of cached jobs, and return the others."""
-        uncached = []
-        for job in self._queue:
-            if self._is_over_budget:
-                break
-            cached = self._cache.get(self._build_key(job))
-            if cached is None:
-                uncached.append(job)
-            else:
-                self._record(job, decode_record(cached))
-        self._queue = {}
-        return uncached
 
     def _evaluate_batches(
         self, batches: Sequence[Sequence[_Job]], helm: HelmRenderer

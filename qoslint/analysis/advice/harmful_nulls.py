@@ -17,7 +17,7 @@ from typing import NamedTuple
 from qoslint.analysis.advice.guaranteed_edits import map_authored_blocks
 from qoslint.analysis.advice.raised_requests import explain_crowding
 from qoslint.analysis.protection import find_harm
-from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, replace_workload
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.what_if import TemplateEdit, admit_with_edits
 from qoslint.cluster.admission.wording import format_resource_name
@@ -26,7 +26,6 @@ from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import Location
 from qoslint.core.span import FieldPath, get_at_path
 from qoslint.discovery.result import UnreadValue
-from qoslint.eviction.workload_rank import replace_workload
 from qoslint.renderers.helm.value_use.suggestions import find_amount_field, is_container_amount
 from qoslint.renderers.records import UnreadKey
 from qoslint.usage.sizing import index_resources

@@ -11,12 +11,11 @@ from typing import NamedTuple
 
 from qoslint.analysis.advice.guaranteed_edits import plan_guaranteed_edits
 from qoslint.analysis.scheduling import find_unschedulable
-from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, replace_workload
 from qoslint.cluster.admission.effective_pod import EffectivePod, EvaluatedWorkload
 from qoslint.cluster.admission.what_if import admit_with_edits
 from qoslint.cluster.admission.wording import format_resource_name
 from qoslint.cluster.nodes.placement import DAEMON_SET
-from qoslint.eviction.workload_rank import replace_workload
 from qoslint.k8s.api.pod_resources import aggregate_container_requests
 from qoslint.k8s.api.quantity import ZERO
 

@@ -405,3 +405,20 @@ def iter_namespaces(evaluated: EvaluatedCluster) -> Iterator[EvaluatedNamespace]
     ):
         scope = evaluated.cluster.get_scope(name)
         yield EvaluatedNamespace(name, evaluated, scope, tuple(by_namespace.get(name, ())), checked)
+
+
+def replace_workload(
+    evaluated: EvaluatedWorkload, after: EvaluatedWorkload, cluster: EvaluatedCluster
+) -> EvaluatedCluster:
+    """Return a copy of the cluster with `evaluated` replaced by `after`."""
+    evaluations = []
+    for evaluation, workloads in cluster.evaluations:
+        if remaining := tuple(entry for entry in workloads if entry is not evaluated):
+            evaluations.append((evaluation, remaining))
+    if after.effective and (edited := evaluate_pod(after.effective, cluster.kubelets)):
+        evaluations.append((edited, (after,)))
+    return replace(
+        cluster,
+        workloads=tuple(after if entry is evaluated else entry for entry in cluster.workloads),
+        evaluations=tuple(evaluations),
+    )

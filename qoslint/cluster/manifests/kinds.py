@@ -210,8 +210,11 @@ class KindRegistry:
         return self._search_models([_DATA_LOOKUP])
 
     def _search_models(self, patterns: Iterable[str]) -> frozenset[str]:
-        models = json.dumps([[kind.roles, dict(kind.variables)] for kind in self.table.values()])
-        return frozenset(text for pattern in patterns for text in re.findall(pattern, models))
+        return frozenset(text for pattern in patterns for text in re.findall(pattern, self._models))
+
+    @functools.cached_property
+    def _models(self) -> str:
+        return json.dumps([[kind.roles, dict(kind.variables)] for kind in self.table.values()])
 
 
 @functools.cache

@@ -400,7 +400,7 @@ class Builds:
     def iter_objects(self, results: Iterable[RenderResult]) -> Iterator[ObjectHandle]:
         """Yield the GitOps objects in the output of the targets, loaded or not."""
         for part in self.list_parts(results):
-            if part.is_needed and part.contents:
+            if part.is_needed and part.contents and part.contents.objects:
                 if part.handles is None:
                     part.handles = list(self._iter_handles(part, part.contents))
                 yield from part.handles

@@ -11,7 +11,7 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial
 
-from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
+from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster, replace_workload
 from qoslint.cluster.admission.what_if import admit_with_edits
 from qoslint.core.fields import as_mapping
 from qoslint.core.results.doubts import Doubt, DoubtKind
@@ -20,7 +20,6 @@ from qoslint.core.span import walk_fields
 from qoslint.engine.kinds import Input
 from qoslint.engine.registry import Rule
 from qoslint.engine.runner import BoundProblem
-from qoslint.eviction.workload_rank import replace_workload
 from qoslint.project.selection.types import TargetName, name_target
 from qoslint.project.state import ProjectState
 from qoslint.renderers.helm.values import merge_layers

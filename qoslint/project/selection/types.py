@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Hashable
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from qoslint.core.fields import get_field
 from qoslint.renderers.parsing import get_resource_id
@@ -18,8 +18,7 @@ TargetName: TypeAlias = tuple[str, Route]
 CHART_NAMESPACES = frozenset({"default"})
 
 
-@dataclass(frozen=True, slots=True)
-class Footprint:
+class Footprint(NamedTuple):
     """The clusters and namespaces in which objects act. Both sets may contain `ANY`."""
 
     clusters: frozenset[str]

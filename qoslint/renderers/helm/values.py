@@ -4,20 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
-from typing import TypeAlias
+from typing import TYPE_CHECKING, TypeAlias
 
 from qoslint.core.fields import as_mapping, get_field, map_leaves
 from qoslint.core.results.findings import FieldPart
 from qoslint.core.span import FieldPath, get_at_path, omit_fields
 from qoslint.renderers.errors import BrokenFileError, RenderError
 from qoslint.renderers.helm import strvals
-from qoslint.renderers.helm.charts import ChartDependency, ChartTree
 from qoslint.renderers.records import HelmParameter, ValuesLayer
 from qoslint.source.document import load_yaml_cached
 from qoslint.source.embedded import find_string_line
 from qoslint.source.locations import locate_in_text
 from qoslint.source.syntax.loader import YamlError
 from qoslint.source.syntax.stream import DocumentChunk, split_documents
+
+if TYPE_CHECKING:
+    from qoslint.renderers.helm.charts import ChartDependency, ChartTree
 
 HelmValues: TypeAlias = Mapping[str, object]
 

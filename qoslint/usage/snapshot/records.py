@@ -7,9 +7,8 @@ no container, label or selector, so a restart or a new image changes nothing.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Container, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from functools import cache
-from itertools import combinations_with_replacement
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -18,16 +17,14 @@ from qoslint.cluster.admission.lifecycle import has_finishing_pods
 from qoslint.cluster.admission.pod_names import POD_KIND
 from qoslint.cluster.admission.recorded_owners import (
     NODE_MASK,
-    WORD,
     build_workload_key,
-    mask_node,
     match_controllers,
 )
 from qoslint.cluster.manifests.owners import iter_controllers
 from qoslint.cluster.manifests.records import Scaled, WorkloadKey
-from qoslint.cluster.nodes.placement import DAEMON_SET, HOSTNAME_LABEL
+from qoslint.cluster.nodes.placement import DAEMON_SET
 from qoslint.config.records import API_VERSION, QUOTA_KIND, UNMATCHED_KIND, WORKLOAD_KIND
-from qoslint.core.fields import as_list, as_mapping, get_field, get_str
+from qoslint.core.fields import as_mapping, get_field, get_str
 from qoslint.core.grouping import group_by
 from qoslint.core.schema import Json
 from qoslint.k8s.admission import object_counts
@@ -44,6 +41,7 @@ from qoslint.k8s.api.scheduling import (
     matches_required_affinity,
 )
 from qoslint.k8s.api.workloads import decode_pod_spec
+from qoslint.usage.snapshot.node_names import NodeNames
 from qoslint.usage.snapshot.objects import NodePool, selects_nodes_by_name
 
 
@@ -107,12 +105,11 @@ class LiveWorkloads:
         """Index the nodes."""
         self._pools, self._features = {pool.profile["name"]: pool for pool in pools}, features
         self._pool_names: dict[str, str] = {}
-        self._node_words: set[str] = set()
-        """All that identifies a node, with dashes for dots."""
+        self._node_names = NodeNames()
         for name, pool in self._pools.items():
             for node in pool.nodes:
                 self._pool_names[node["metadata"]["name"]] = name
-                self._node_words.update(_iter_node_words(node))
+                self._node_names.add_node(node)
         self._controllers: dict[WorkloadKey, _Controller] = {}
         self._pods: dict[WorkloadKey, list[_LivePod]] = {}
         self._list_usable_pools = cache(self._find_usable_pools)
@@ -143,14 +140,13 @@ class LiveWorkloads:
         except DecodeError:
             self.unreadable += 1
             return
-        for node in _iter_named_nodes(pod):  # Such a node may be gone.
-            self._node_words.update(_iter_node_words({"metadata": {"name": node}}))
+        self._node_names.add_pod(pod)
         controllers = [item[1:] for item in iter_controllers(metadata)]
         own_name = metadata.get("generateName", "").rstrip("-") or metadata["name"]
         kind, name = controllers[-1] if controllers else (POD_KIND, own_name)
         is_static = kind == "Node"
         if is_static:  # The copies on all nodes get one name.
-            kind, name = POD_KIND, self._hide_nodes(metadata["name"], lambda _: NODE_MASK)
+            kind, name = POD_KIND, self._node_names.hide(metadata["name"], lambda _: NODE_MASK)
         key = WorkloadKey(metadata["namespace"], kind, name)
         is_pinned = self._controllers.setdefault(key, _Controller()).is_pinned
 
@@ -226,7 +222,7 @@ class LiveWorkloads:
         git: Mapping[EvaluatedWorkload, GitWorkload],
     ) -> dict[str, Json]:
         def hide(name: str) -> str:
-            return name if matches else self._hide_nodes(name)  # Otherwise Git shows the name.
+            return name if matches else self._node_names.hide(name)  # Otherwise Git shows the name.
 
         controller = self._controllers[key]
         shown = key if controller.is_listed else key._replace(name=hide(key.name))
@@ -260,35 +256,6 @@ class LiveWorkloads:
                 pools = tuple(sorted({name for pod in filled for name in pod.pools}))
                 counts[_PodGroup(size, pools, is_daemon=True)] = len(filled)
         return counts
-
-    def _hide_nodes(self, name: str, mask: Callable[[str], str] = mask_node) -> str:
-        """Mask the part of a name that identifies nodes, as in `etcd-ip-10-0-1-2.internal`."""
-        dashed = name.replace(".", "-")
-        pairs = combinations_with_replacement(WORD.finditer(name), 2)
-        runs = ((first.start(), last.end()) for first, last in pairs)
-        found = [(start, end) for start, end in runs if dashed[start:end] in self._node_words]
-        if not found:
-            return name
-        start, end = found[0][0], max(end for _, end in found)
-        return name[:start] + mask(name[start:end]) + name[end:]
-
-
-def _iter_named_nodes(pod: Pod) -> Iterator[str]:
-    yield pod.node_name
-    yield from (value for key, value in pod.node_selector if key == HOSTNAME_LABEL)
-    for term in pod.required_node_affinity or ():
-        by_label = (item for item in term.match_expressions if item.key == HOSTNAME_LABEL)
-        for requirement in (*by_label, *term.match_fields):
-            yield from requirement.values
-
-
-def _iter_node_words(node: Json) -> Iterator[str]:
-    names = [node["metadata"]["name"], get_str(node, "metadata", "labels", HOSTNAME_LABEL)]
-    addresses = as_list(get_field(node, "status", "addresses"))
-    for name in filter(None, (*names, *(get_str(item, "address") for item in addresses))):
-        yield from (name.replace(".", "-"), name.replace(".", ""))
-        if not (host := name.partition(".")[0]).isdigit():
-            yield host
 
 
 def _can_host(node: Json, pod: Pod, requests: ResourceList) -> bool:

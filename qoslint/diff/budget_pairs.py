@@ -15,7 +15,7 @@ from functools import cached_property
 from operator import attrgetter, itemgetter
 from typing import NamedTuple, TypeVar
 
-from qoslint.analysis.budgets.loads import Load, Share
+from qoslint.analysis.budgets.loads import Load, Share, sum_usage
 from qoslint.analysis.budgets.room import Balance
 from qoslint.core.grouping import group_by
 from qoslint.core.results.findings import FieldRef
@@ -74,12 +74,6 @@ class LoadChange:
     forerunners: Sequence[Load] = ()
     """Other loads of the base whose excess this one may continue, as after a rename."""
 
-    def at_peak(self, name: str) -> LoadChange:
-        """Return the change to the loads that `Load.at_peak` gives."""
-        before = self.before and self.before.at_peak(name)
-        forerunners = [load.at_peak(name) for load in self.forerunners]
-        return LoadChange(before, self.after.at_peak(name), forerunners)
-
     @property
     def had_room(self) -> bool:
         """Whether the base shows no excess."""
@@ -92,6 +86,20 @@ class LoadChange:
             if all(amount > load.excess.get(key, 0) for load in self._former_loads):
                 return True
         return False
+
+    def is_worse_for(self, name: str) -> bool:
+        """Return whether a workload's further pods newly lack room, or grow and lack more.
+
+        Any growth adds to what all such pods lack, so that of a neighbor is no news.
+        """
+        former = self._former_loads
+        if not any(load.is_exceeded or name in load.blocked_names for load in former):
+            return True
+        old, new = former[-1].list_peak_shares(name), self.after.list_peak_shares(name)
+        if all(sum_usage(new, key) <= sum_usage(old, key) for key in self.after.budget.limits):
+            return False
+        peaks = [load.at_peak(name) for load in former]
+        return LoadChange(None, self.after.at_peak(name), peaks).is_worse
 
     @property
     def has_lower_limit(self) -> bool:

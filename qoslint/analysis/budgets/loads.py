@@ -16,6 +16,7 @@ from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, S
 from dataclasses import dataclass, field, replace
 from enum import StrEnum, auto
 from functools import cached_property
+from itertools import chain
 from operator import attrgetter
 from typing import NamedTuple, Self, TypeVar
 
@@ -313,15 +314,30 @@ class Load:
         """Return the load while the Jobs run."""
         return self.with_demand(self.demand.with_jobs)
 
-    def at_peak(self, name: str) -> Self:
-        """Return the load while one workload scales to its maximum, is updated, or runs."""
+    def list_peak_shares(self, name: str) -> list[Share]:
+        """Return the shares of one workload while it scales to its maximum, is updated, or runs."""
         if name == ALL_JOBS:
-            return self.with_jobs()
+            return list(self.demand.jobs)
         shares: list[Share] = [share for share in self.demand.recurring if share.name == name]
         for share in self.demand.shares:
-            most = share.max_count if share.scalers else share.count + share.surge.pods
-            shares.append(replace(share, count=most) if share.name == name else share)
-        return self.with_shares(shares)
+            if share.name == name:
+                most = share.max_count if share.scalers else share.count + share.surge.pods
+                shares.append(replace(share, count=most))
+        return shares
+
+    def at_peak(self, name: str) -> Self:
+        """Return the load with those shares."""
+        others = (share for share in self.demand.shares if share.name != name)
+        return self.with_shares((*others, *self.list_peak_shares(name)))
+
+    @cached_property
+    def blocked_names(self) -> frozenset[str]:
+        """The workloads whose further pods have no room beside the replicas."""
+        found = chain(
+            self.find_blocked_scaling(), self.find_blocked_rollouts(), self.find_blocked_recurring()
+        )
+        names = frozenset(blocked.share.name for blocked in found)
+        return names | {ALL_JOBS} if self.with_jobs().is_exceeded else names
 
     @cached_property
     def shortfalls(self) -> tuple[Shortfall, ...]:
@@ -357,7 +373,7 @@ class Load:
             added = _index_shares(shares)
             replaced = [counted[identity] for identity in added if identity in counted]
             for key, room in self._room.items():
-                if _sum_usage(added.values(), key) - _sum_usage(replaced, key) > room:
+                if sum_usage(added.values(), key) - sum_usage(replaced, key) > room:
                     return self.with_shares((counted | added).values())
         return None
 
@@ -434,7 +450,8 @@ def iter_copy_uncertainties(
         )
 
 
-def _sum_usage(shares: Iterable[Share], key: str) -> int:
+def sum_usage(shares: Iterable[Share], key: str) -> int:
+    """Return what some shares need of a key."""
     return sum(share.compute_usage(key) for share in shares)
 
 

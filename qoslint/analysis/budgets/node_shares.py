@@ -6,7 +6,7 @@ of unknown value matches, except for a DaemonSet, which counts only where it cer
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields, replace
 from enum import StrEnum, auto
 from itertools import chain
@@ -61,8 +61,8 @@ class NodeShare(PodShare):
     """The names of the profiles. A DaemonSet has a pod on each of their nodes."""
     assumed_devices: frozenset[str] = frozenset()
     """The devices for whose lack it cannot use a profile, although the profile does not say so."""
-    needs_large_machine: bool = False
-    """Whether even one of its pods fits only higher in a preset's range, as QOS801 reports."""
+    large_profiles: frozenset[str] = frozenset()
+    """The profiles on which even one pod fits only higher in the range, as QOS801 reports."""
 
     @property
     def is_daemon(self) -> bool:
@@ -118,9 +118,7 @@ def count_node_demand(whole: EvaluatedCluster) -> Demand:
     """Return what all lasting pods of a cluster and its context need. Each is a `NodeShare`."""
     written = include_context(whole)
     evaluated = shrink_cluster(written)
-    reported = {item.member.evaluated.workload: item for item in find_unschedulable(whole)}
-    large = {workload for workload, item in reported.items() if item.fits_large_machine}
-    unschedulable = reported.keys() - large
+    large = {i.member.evaluated.workload: i.large_profiles for i in find_unschedulable(whole)}
     shares = build_pod_shares(evaluated, _measure_requests)
     found: _Found = {}
     for item in evaluated.workloads:
@@ -130,10 +128,10 @@ def count_node_demand(whole: EvaluatedCluster) -> Demand:
             found[item] = Omission.UNDEPLOYED
         elif item not in shares:
             found[item] = Omission.REJECTED if item.admitted is False else Omission.UNKNOWN
-        elif item.workload in unschedulable:
+        elif item.workload in large and not large[item.workload]:
             found[item] = Omission.UNSCHEDULABLE
         else:
-            found[item] = _place_share(shares[item], evaluated, is_large=item.workload in large)
+            found[item] = _place_share(shares[item], evaluated, large.get(item.workload, ()))
     _omit_possible_copies(found, evaluated.cluster)
     _align_definitions(found)
     placed = (share for share in found.values() if isinstance(share, NodeShare))
@@ -197,7 +195,7 @@ def _is_deployed(obj: KubeObject, cluster: Cluster) -> bool:
 
 
 def _place_share(
-    share: PodShare, cluster: EvaluatedCluster, *, is_large: bool
+    share: PodShare, cluster: EvaluatedCluster, large_profiles: Iterable[str]
 ) -> NodeShare | Omission | None:
     """Return the share with its profiles and its exclusive keys; see `PodUsers.find_share`."""
     evaluated, kind = share.evaluated, share.object.kind
@@ -230,7 +228,7 @@ def _place_share(
     # Nobody asked for KEDA's default maximum.
     if any(get_at_path(item.object.data, item.max_path) is None for item in share.scalers):
         own["max_count"] = share.count
-    own["needs_large_machine"] = is_large
+    own["large_profiles"] = frozenset(large_profiles)
     return NodeShare(**own, profiles=frozenset(profiles), assumed_devices=frozenset(assumed))
 
 

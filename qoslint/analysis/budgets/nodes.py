@@ -153,14 +153,14 @@ class NodeLoad(Load):
 
         They count toward the sums, but take no slots: their lack of one would hide any other lack.
         """
-        if all(pool.is_largest for pool in self.pools.values()):
-            return frozenset()
-        defined = (share for share in self.shares if isinstance(share, NodeShare))
-        return frozenset(share for share in defined if share.needs_large_machine)
+        small = {name for name, pool in self.pools.items() if not pool.is_largest}
+        return frozenset(share for share in self.shares if share.large_profiles & small)
 
     @cached_property
     def excess(self) -> Mapping[str, int]:
         """What is missing by either proof. `SLOTS` has the number of pods without a slot."""
+        if self.oversized and not any(share.count for share in self._replicas):
+            return {}  # QOS801 has said all.
         missing = {item.key: item.excess for item in self.shortfalls}
         if self.missing_slots:
             missing[SLOTS] = -self.missing_slots.spare
@@ -227,6 +227,12 @@ class NodeLoad(Load):
             if share.count + blocked.spare < share.max_count:
                 yield blocked
 
+    @cached_property
+    def blocked_names(self) -> frozenset[str]:
+        """The workloads that cannot reach their maximum, on nodes that cannot grow."""
+        found = self.find_capped_autoscalers() if self.has_maximum else ()
+        return frozenset(blocked.share.name for blocked in found)
+
     def _pair_with_staying_pods(
         self, shares: Iterable[NodeShare]
     ) -> Iterator[tuple[NodeShare, NodeLoad]]:
@@ -250,8 +256,9 @@ class NodeLoad(Load):
         """What the DaemonSets take of one node, by profile and key."""
         usage = {name: Counter[str]() for name in self.pools}
         for share in self.shares:
-            if share.is_daemon and share not in self.oversized:
-                for name in share.profiles & self.profiles:
+            if share.is_daemon:
+                too_small = share.large_profiles if share in self.oversized else ()
+                for name in (share.profiles & self.profiles).difference(too_small):
                     usage[name].update({key: share.compute_usage(key, 1) for key in share.usage})
         return usage
 

@@ -42,6 +42,7 @@ class RecordedShare(Share):
     profiles: frozenset[str]
     is_daemon: bool
     assumed_devices: frozenset[str] = frozenset()
+    large_profiles: frozenset[str] = frozenset()
 
 
 class RecordedUsers(NamedTuple):
@@ -64,7 +65,8 @@ def add_recorded_pods(demand: Demand, users: RecordedUsers, cluster: Cluster) ->
     shares = [share for share in demand.shares if isinstance(share, PodShare)]
     by_key = group_by(shares, lambda share: build_workload_key(share.evaluated))
     uncounted = {item.identity for item in demand.uncertainties if item.fact is Unknown.COUNT}
-    matches = match_controllers({item.key: item.owner for item in users.records}, users.workloads)
+    owners = {item.key: item.owner for item in users.records}
+    matches = match_controllers(owners, users.workloads, records.keys_in_git)
 
     replaced: dict[Share, Share | None] = {}
     for key in records.unmatched & by_key.keys():

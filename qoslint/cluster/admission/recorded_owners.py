@@ -13,7 +13,7 @@ from __future__ import annotations
 import re
 import zlib
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from operator import attrgetter
 
 from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
@@ -23,7 +23,9 @@ from qoslint.core.grouping import group_by
 
 NODE_MASK = "NODE"
 """What stands for a node in a recorded name. No Kubernetes object has capitals there."""
+IP_ADDRESS = re.compile(r"[0-9]{1,3}([.-])[0-9]{1,3}\1[0-9]{1,3}\1[0-9]{1,3}")
 WORD = re.compile(r"[^.-]+")
+_DOTLESS_ADDRESS = re.compile(r"[0-9]{4,12}")
 _MAX_NAME_LENGTH = 253
 _PLAIN_KINDS = frozenset({"DaemonSet", "Deployment", "Pod", "ReplicaSet", "StatefulSet"})
 
@@ -36,8 +38,11 @@ def build_workload_key(evaluated: EvaluatedWorkload) -> WorkloadKey:
 def mask_node(words: str) -> str:
     """Return what replaces the words that name a node.
 
-    The checksum recognizes the name once Git has it, but is too short to tell what the name is.
+    A short checksum recognizes a host name once Git has it. An address gets none, because anyone
+    who knows the subnet could find it again.
     """
+    if IP_ADDRESS.search(words) or _DOTLESS_ADDRESS.fullmatch(words):
+        return NODE_MASK
     return f"{NODE_MASK}{zlib.crc32(ascii(words).encode()) % 1000}"
 
 
@@ -50,9 +55,14 @@ def _iter_spellings(name: str, prefixes: Iterable[str]) -> Iterator[str]:
 
 
 def match_controllers(
-    owners: Mapping[WorkloadKey, WorkloadKey | None], workloads: Iterable[EvaluatedWorkload]
+    owners: Mapping[WorkloadKey, WorkloadKey | None],
+    workloads: Iterable[EvaluatedWorkload],
+    known: Container[WorkloadKey] = (),
 ) -> dict[WorkloadKey, Sequence[EvaluatedWorkload]]:
-    """Return the workloads of each live controller. `owners` has the owner of each controller."""
+    """Return the workloads of each live controller. `owners` has the owner of each controller.
+
+    A masked name matches none of the `known` workloads, which Git had when the snapshot was taken.
+    """
     prefixes: dict[str, set[str]] = defaultdict(set)
     for key in (*owners, *owners.values()):
         if key and NODE_MASK in key.name:
@@ -60,12 +70,15 @@ def match_controllers(
     by_object: dict[WorkloadKey, list[EvaluatedWorkload]] = defaultdict(list)
     by_owner: dict[PodOwner, list[EvaluatedWorkload]] = defaultdict(list)
     for item in workloads:
+        starts = prefixes.get(item.namespace, ())
+        if starts and build_workload_key(item) in known:
+            starts = ()
         for obj in {item.workload.object, item.workload.controller}:
-            for name in _iter_spellings(obj.name, prefixes[item.namespace]):
+            for name in _iter_spellings(obj.name, starts):
                 by_object[WorkloadKey(item.namespace, obj.kind, name)].append(item)
         if item.workload.built:
             operated = build_pod_owner(item)
-            for name in _iter_spellings(operated.pod_name, prefixes[item.namespace]):
+            for name in _iter_spellings(operated.pod_name, starts):
                 by_owner[operated._replace(pod_name=name)].append(item)
     indexes = {
         namespace: PodOwnerIndex(own)

@@ -6,6 +6,7 @@ import datetime
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
+from functools import cached_property
 from typing import NamedTuple
 
 from qoslint.cluster.manifests.objects import KubeObject
@@ -63,6 +64,12 @@ class Records:
     """The workloads that only Git had. They may run under another name."""
     used: Mapping[tuple[str, str], ResourceList]
     """By the namespace and name of a quota, its `status.used` for all that is not a pod."""
+
+    @cached_property
+    def keys_in_git(self) -> frozenset[WorkloadKey]:
+        """The workloads and owners that Git had."""
+        matched = ((item.key, item.owner or item.key) for item in self.workloads if item.sources)
+        return self.unmatched.union(*matched)
 
     @property
     def is_recent(self) -> bool:

@@ -103,7 +103,7 @@ class BudgetEvidence:
             return not (before and has_blocked_update(before, nodes.profiles, violation.basis))
         changes = budgets.iter_changes(violation, clusters)
         if violation.peak_of:
-            return any(change.at_peak(violation.peak_of).is_worse for change in changes)
+            return any(change.is_worse_for(violation.peak_of) for change in changes)
         return any(change.is_worse or self._has_resumed_part(change.after) for change in changes)
 
     def _has_resumed_part(self, load: Load) -> bool:

@@ -78,7 +78,7 @@ def insert_documents(entry: RenderOutput, texts: Mapping[RedactedDocument, str])
     """Return a cache entry with the given texts in place of its redacted documents.
 
     Each other ConfigMap gets its digest, so that an edit to it selects the pods that use it. A hook
-    gets its annotations, so that no quota counts it.
+    gets its annotations, so that no quota counts it in such a build.
     """
     split = _split_texts(entry.texts, entry.redacted)
     for document in entry.redacted:

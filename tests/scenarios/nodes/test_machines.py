@@ -8,6 +8,7 @@ from qoslint.k8s.api.quantity import quantity_from_json
 from tests.scenarios.nodes.builders import (
     build_app,
     build_daemon,
+    build_pool,
     configure,
     explain_nodes,
     find_shortages,
@@ -17,6 +18,7 @@ from tests.scenarios.nodes.builders import (
 from tests.scenarios.quotas.builders import build_autoscaler, read_output
 
 RANGE = {"source": "a test", "memory": "4Gi"}
+BIG_RANGE = {"source": "a test", "memory": "9Gi"}
 SMALL = {
     "name": "small",
     "count": 2,
@@ -104,10 +106,9 @@ def test_pod_that_needs_a_large_machine_is_judged_on_it(history, memory, daemons
         result = history.run("check", "--select=QOS801,QOS815", "--format=json")
         return {item["rule"] for item in json.loads(result.stdout)["findings"]}
 
-    assert check(1) == {"QOS801"}
+    assert check(1) == check(2) == {"QOS801"}
+    assert judge_change(history) == []
     assert "no room is left for even one pod of" in read_output(history, "explain", "nodes")
-    assert check(2) == {"QOS801", "QOS815"}
-    assert judge_change(history) == ["warning"]
     [nodes] = explain_nodes(history)["nodes"]
     assert [item["needed"] for item in nodes["keys"] if item["key"] == "memory"] == ["7800Mi"]
     assert check(3) == {"QOS801", "QOS815"}
@@ -125,3 +126,13 @@ def test_pod_that_needs_a_large_machine_hides_no_new_stall(history):
     history.commit(write_apps(2))
     assert judge_change(history) == ["warning"]
     assert "no room is left for a rollout" in read_output(history, "explain", "nodes")
+
+
+def test_daemon_that_needs_a_large_machine_takes_its_slots_on_other_pools(history):
+    pools = configure(SMALL, build_pool("big", memory="8Gi") | {"approximate": BIG_RANGE})
+    agent = build_daemon("agent", "3900Mi")
+    history.commit(pools | write(agent, build_app("web", pools=["big"])))
+    assert read_output(history, "explain", "nodes").count("even one pod") == 1
+    history.commit(write(agent, build_app("web", 3, "2200Mi", pools=["big"])))
+    [finding] = find_shortages(history)
+    assert "node profile big might not all run" in finding["message"]

@@ -334,7 +334,7 @@ def test_only_a_listed_daemon_set_keeps_the_name_of_a_node(history, cluster):
     assert recorded == [f"camera-{mask_node('odin')}", f"disk-{mask_node('odin')}", "odin-agent"]
 
 
-@pytest.mark.parametrize("name", ["odin", "odin-web", "a-odin.lan", "odin-to-ip-10-1-2-1-sync"])
+@pytest.mark.parametrize("name", ["odin", "odin-web", "a-odin.lan", "odin-to-odin-sync"])
 def test_workload_with_the_name_of_a_node_counts_once_when_git_adopts_it(history, shop, name):
     add_node(shop, "odin.lan")
     shop.run(build_app(name, 3))
@@ -343,6 +343,24 @@ def test_workload_with_the_name_of_a_node_counts_once_when_git_adopts_it(history
     assert read_quota(history) == read_nodes(history)["general"] == ("9Gi", "3Gi")
     history.commit(write(WEB, DB, build_app(name, 3)))
     assert read_quota(history) == read_nodes(history)["general"] == ("9Gi", "0")
+
+
+def test_address_leaves_no_checksum_but_its_workload_can_be_adopted(history, shop):
+    logs = build_app("logs-ip-10-1-2-1", 3)
+    shop.run(logs)
+    assert "name: logs-NODE," in shop.record(write(WEB, DB))
+    history.commit(write(WEB, DB, logs))
+    assert read_quota(history) == ("9Gi", "0")
+
+
+@pytest.mark.parametrize("is_running", [True, False])
+def test_masked_name_matches_no_workload_that_git_already_had(history, shop, is_running):
+    known = build_app("logs-ip-10-1-2-1")
+    if is_running:
+        shop.run(known)
+    shop.run(build_app("logs-ip-10-1-2-2", 3))
+    shop.record(write(WEB, DB, known))
+    assert read_quota(history) == ("7Gi", "3Gi" if is_running else "2Gi")
 
 
 def test_custom_resource_with_the_name_of_a_node_counts_once_when_git_adopts_it(history, cluster):

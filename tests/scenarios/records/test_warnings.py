@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from tests.scenarios.nodes.builders import CONFIG, build_app, write
+from tests.scenarios.nodes.builders import CONFIG, build_app, build_class, write
 from tests.scenarios.quotas.builders import (
     build_autoscaler,
     build_batch,
@@ -95,6 +95,7 @@ def test_change_is_told_only_about_a_larger_excess(history, rule, replicas, verd
     [
         ("QOS803", lambda size: [build_app("web", 2, f"{size * 250}Mi", rolls=True)]),
         ("QOS803", lambda size: [build_batch("sync", f"{size}Gi")]),
+        ("QOS803", lambda size: [build_batch("sync", f"{size}Gi", kind="Job")]),
         ("QOS803", lambda size: [build_app("web"), build_autoscaler("web", 1, size)]),
         ("QOS815", lambda size: [build_app("web"), build_autoscaler("web", 1, size)]),
     ],
@@ -134,6 +135,33 @@ def test_run_without_room_is_told_only_if_it_had_more(history, kind, replicas, f
     history.commit(write(build_app("web", 5)))
     assert len(check(history)) == 1
     assert len(check(history, "--since=HEAD~1")) == findings
+
+
+def build_scaled(memory="1Gi", **fields):
+    files = write(build_class("high", 1000), build_autoscaler("web", 2, 8), file="others.yaml")
+    return files | write(build_app("web", 2, memory, **fields))
+
+
+def build_surging(replicas, memory):
+    app = build_app("web", replicas, memory, rolls=True)
+    app["spec"]["strategy"] = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+    return write(app)
+
+
+@pytest.mark.parametrize(
+    ("rule", "before", "after"),
+    [
+        ("QOS815", build_scaled(priorityClassName="high"), build_scaled()),
+        ("QOS803", build_surging(0, "8Gi"), build_surging(1, "4Gi")),
+        ("QOS803", build_scaled(), build_scaled("2Gi")),
+        ("QOS815", build_scaled(), build_scaled("2Gi")),
+    ],
+    ids=["no longer preempts", "starts to run", "grows in a quota", "grows on nodes"],
+)
+def test_workload_is_told_if_its_further_pods_lose_room(history, rule, before, after):
+    history.commit(BUDGETS[rule] | record(build_record()) | before)
+    history.commit(after)
+    assert len(check(history, "--since=HEAD~1")) == 1
 
 
 @each_budget

@@ -17,7 +17,7 @@ from qoslint.analysis.budgets.node_keys import SLOTS, NodeKey
 from qoslint.analysis.budgets.node_room import Blockage, Excess, compute_node_room
 from qoslint.analysis.budgets.node_shares import NodeShare, PlacedShare
 from qoslint.analysis.budgets.nodes import BlockedPods, NodeLoad, choose_scarcest_key
-from qoslint.analysis.budgets.recorded import attribute_to_records
+from qoslint.analysis.budgets.recorded import attribute_to_records, qualify_maximum
 from qoslint.analysis.scheduling import find_largest_request
 from qoslint.cluster.admission.bound_volumes import list_binding_objects
 from qoslint.cluster.admission.cluster_evaluation import EvaluatedCluster
@@ -128,15 +128,13 @@ def suggest_room(load: NodeLoad, share: NodeShare, cluster: Cluster) -> str:
             f"Give {names} different ports or nodes. A DaemonSet takes its port on new nodes too."
         )
     advice = [_suggest_less(key, users), _suggest_more(load, key)]
-    has_records = load.has_records
     if share.count > 1 and not share.is_daemon:
         fitting = share.count + load.count_spare_pods(share, share.usage).spare
         if 0 < fitting < share.count:
             pods = f"{fitting} of the {share.count} pods of {share.label}"
-            is_partial = cluster.snapshot.records and not has_records
-            rest = " in Git, and maybe fewer beside what the snapshot records" if is_partial else ""
+            rest = qualify_maximum(cluster, has_records=load.has_records)
             advice.insert(0, f"The nodes have room for at most {pods} beside the others{rest}.")
-    if not has_records and any(user.object.file == cluster.snapshot.file for user in users):
+    if not load.has_records and any(user.object.file == cluster.snapshot.file for user in users):
         advice.append(_REFRESH_HELP)  # A recorded DaemonSet counts even if Git has deleted it.
     targets = {user.object.target for user in _select_defined(users)}
     if cluster.variant is not None and len(targets) > 1:
@@ -268,7 +266,8 @@ def _report_capped_autoscaler(blockage: Blockage, cluster: Cluster) -> Problem:
     obj, most = scaler.object, share.count + blocked.spare
     is_checked = not obj.is_under(cluster.context_paths)
     label = f"{obj.kind} {cluster.qualified_name(obj)}"
-    remedy = f"Lower the maximum replicas to {most} or less" if most else "Make room on the nodes"
+    bound = qualify_maximum(cluster, has_records=basis is Basis.RECORDS) or " or less"
+    remedy = f"Lower the maximum replicas to {most}{bound}" if most else "Make room on the nodes"
     problem = BuiltinProblem(
         obj.field_ref(scaler.max_path) if is_checked else _locate_field(share.object, "replicas"),
         f"{label} {CANNOT[basis]} scale {share.label} to {format_count(share.max_count, 'pod')}: "

@@ -211,6 +211,12 @@ def merge_users(
     return users
 
 
+def qualify_maximum(cluster: Cluster, *, has_records: bool) -> str:
+    """Return what follows an advised number of pods, if that leaves out a snapshot's records."""
+    is_partial = cluster.snapshot.records and not has_records
+    return ", and maybe fewer beside what the snapshot records" if is_partial else ""
+
+
 def attribute_to_records(
     problem: Problem, git: Demand, total: Demand, key: str, records: Records
 ) -> BuiltinProblem:

@@ -23,9 +23,7 @@ from qoslint.core.grouping import group_by
 
 NODE_MASK = "NODE"
 """What stands for a node in a recorded name. No Kubernetes object has capitals there."""
-IP_ADDRESS = re.compile(r"[0-9]{1,3}([.-])[0-9]{1,3}\1[0-9]{1,3}\1[0-9]{1,3}")
 WORD = re.compile(r"[^.-]+")
-_DOTLESS_ADDRESS = re.compile(r"[0-9]{4,12}")
 _MAX_NAME_LENGTH = 253
 _PLAIN_KINDS = frozenset({"DaemonSet", "Deployment", "Pod", "ReplicaSet", "StatefulSet"})
 
@@ -38,11 +36,8 @@ def build_workload_key(evaluated: EvaluatedWorkload) -> WorkloadKey:
 def mask_node(words: str) -> str:
     """Return what replaces the words that name a node.
 
-    A short checksum recognizes a host name once Git has it. An address gets none, because anyone
-    who knows the subnet could find it again.
+    The checksum recognizes the name once Git has it. It is short, so that many names fit it.
     """
-    if IP_ADDRESS.search(words) or _DOTLESS_ADDRESS.fullmatch(words):
-        return NODE_MASK
     return f"{NODE_MASK}{zlib.crc32(ascii(words).encode()) % 1000}"
 
 

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from itertools import combinations_with_replacement
 
-from qoslint.cluster.admission.recorded_owners import WORD, mask_node
+from qoslint.cluster.admission.recorded_owners import NODE_MASK, WORD, mask_node
 from qoslint.cluster.nodes.placement import HOSTNAME_LABEL
 from qoslint.core.fields import as_list, get_field, get_str
 from qoslint.core.schema import Json
@@ -40,7 +39,7 @@ class NodeNames:
             if not (host := name.partition(".")[0]).isdigit():
                 self._spellings.add(host)
 
-    def hide(self, name: str, mask: Callable[[str], str] = mask_node) -> str:
+    def hide(self, name: str, *, has_checksum: bool = True) -> str:
         """Mask the part of a name that identifies nodes, as in `etcd-ip-10-0-1-2.internal`."""
         dashed = name.replace(".", "-")
         pairs = combinations_with_replacement(WORD.finditer(name), 2)
@@ -49,4 +48,5 @@ class NodeNames:
         if not found:
             return name
         start, end = found[0][0], max(end for _, end in found)
-        return name[:start] + mask(name[start:end]) + name[end:]
+        mask = mask_node(name[start:end]) if has_checksum else NODE_MASK
+        return name[:start] + mask + name[end:]

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterable, Sequence
 from operator import attrgetter
 from typing import NamedTuple
 
-from qoslint.cluster.admission.recorded_owners import IP_ADDRESS
 from qoslint.cluster.mutation.injectors import load_injectors
 from qoslint.cluster.nodes.live_nodes import POOL_LABELS, import_node_profiles
 from qoslint.cluster.nodes.placement import HOSTNAME_LABEL, WELL_KNOWN_LABELS
@@ -43,6 +43,7 @@ _NODE_FIELDS = (
 )
 _LIVE_NODE_FIELDS = ("metadata.name", "metadata.labels", "status.addresses", *_NODE_FIELDS)
 """What is kept in memory, but not written."""
+_IP_ADDRESS = re.compile(r"[0-9]{1,3}([.-])[0-9]{1,3}\1[0-9]{1,3}\1[0-9]{1,3}")
 _ZONE_SUFFIXES = ("/zone", "/zone-id")
 
 
@@ -163,7 +164,7 @@ def _reduce_node(live: Json) -> Json:
     identities = {live["metadata"]["name"], *(get_str(item, "address") for item in addresses)}
     labels = {}
     for key, value in live["metadata"].get("labels", {}).items():
-        if not (value in identities or IP_ADDRESS.search(value) or key.endswith(_ZONE_SUFFIXES)):
+        if not (value in identities or _IP_ADDRESS.search(value) or key.endswith(_ZONE_SUFFIXES)):
             labels[key] = value
     metadata = {"name": live["metadata"]["name"], "labels": labels}
     return {"metadata": metadata, **_copy_fields(live, _NODE_FIELDS)}

@@ -7,7 +7,7 @@ no container, label or selector, so a restart or a new image changes nothing.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from operator import attrgetter
 from typing import NamedTuple
@@ -16,7 +16,6 @@ from qoslint.cluster.admission.effective_pod import EvaluatedWorkload
 from qoslint.cluster.admission.lifecycle import has_finishing_pods
 from qoslint.cluster.admission.pod_names import POD_KIND
 from qoslint.cluster.admission.recorded_owners import (
-    NODE_MASK,
     build_workload_key,
     match_controllers,
 )
@@ -146,7 +145,7 @@ class LiveWorkloads:
         kind, name = controllers[-1] if controllers else (POD_KIND, own_name)
         is_static = kind == "Node"
         if is_static:  # The copies on all nodes get one name.
-            kind, name = POD_KIND, self._node_names.hide(metadata["name"], lambda _: NODE_MASK)
+            kind, name = POD_KIND, self._node_names.hide(metadata["name"], has_checksum=False)
         key = WorkloadKey(metadata["namespace"], kind, name)
         is_pinned = self._controllers.setdefault(key, _Controller()).is_pinned
 
@@ -196,9 +195,10 @@ class LiveWorkloads:
         those that were read, or None for all.
         """
         matches = match_controllers({key: i.owner for key, i in self._controllers.items()}, git)
+        names = self._hide_names([key for key in self._pods if not matches[key]])
         records = []
         for key, pods in self._pods.items():
-            fields = self._describe_workload(key, matches[key], git)
+            fields = self._describe_workload(key, names.get(key, key.name), matches[key], git)
             if matches[key] and (
                 scaled := [*_iter_unseen_scaling(key, matches[key][0], autoscaled)]
             ):
@@ -215,20 +215,27 @@ class LiveWorkloads:
         records += (_build_header(UNMATCHED_KIND, key) for key in unmatched - matched if all(key))
         return sorted(records, key=lambda i: (i["kind"], i["metadata"]["namespace"], str(i)))
 
+    def _hide_names(self, keys: Iterable[WorkloadKey]) -> dict[WorkloadKey, str]:
+        """Mask the nodes in some names. If two checksums collide, Git must match neither."""
+        hide = self._node_names.hide
+        private = (key for key in keys if not self._controllers[key].is_listed)
+        names = {}
+        for masked, alike in group_by(private, lambda i: i._replace(name=hide(i.name))).items():
+            for key in alike:
+                names[key] = masked.name if len(alike) == 1 else hide(key.name, has_checksum=False)
+        return names
+
     def _describe_workload(
         self,
         key: WorkloadKey,
+        name: str,
         matches: Sequence[EvaluatedWorkload],
         git: Mapping[EvaluatedWorkload, GitWorkload],
     ) -> dict[str, Json]:
-        def hide(name: str) -> str:
-            return name if matches else self._node_names.hide(name)  # Otherwise Git shows the name.
-
-        controller = self._controllers[key]
-        shown = key if controller.is_listed else key._replace(name=hide(key.name))
-        fields = _build_header(WORKLOAD_KIND, shown)
-        if owner := controller.owner:
-            fields["owner"] = f"{owner.kind}/{hide(owner.name)}"
+        fields = _build_header(WORKLOAD_KIND, key._replace(name=name))
+        if owner := self._controllers[key].owner:
+            shown = owner.name if matches else self._node_names.hide(owner.name)  # Git shows it.
+            fields["owner"] = f"{owner.kind}/{shown}"
         if matches:
             fields["source"], *deployers = git[matches[0]].sources
             if deployers:

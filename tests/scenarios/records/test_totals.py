@@ -345,22 +345,23 @@ def test_workload_with_the_name_of_a_node_counts_once_when_git_adopts_it(history
     assert read_quota(history) == read_nodes(history)["general"] == ("9Gi", "0")
 
 
-def test_address_leaves_no_checksum_but_its_workload_can_be_adopted(history, shop):
-    logs = build_app("logs-ip-10-1-2-1", 3)
-    shop.run(logs)
-    assert "name: logs-NODE," in shop.record(write(WEB, DB))
-    history.commit(write(WEB, DB, logs))
-    assert read_quota(history) == ("9Gi", "0")
-
-
-@pytest.mark.parametrize("is_running", [True, False])
-def test_masked_name_matches_no_workload_that_git_already_had(history, shop, is_running):
-    known = build_app("logs-ip-10-1-2-1")
-    if is_running:
-        shop.run(known)
-    shop.run(build_app("logs-ip-10-1-2-2", 3))
-    shop.record(write(WEB, DB, known))
-    assert read_quota(history) == ("7Gi", "3Gi" if is_running else "2Gi")
+@pytest.mark.parametrize(
+    ("in_git", "later", "expected"),
+    [
+        pytest.param([], [3], ("7Gi", "3Gi"), id="collision"),
+        pytest.param([], [7], ("7Gi", "2Gi"), id="adopted"),
+        pytest.param([], [8], ("7Gi", "3Gi"), id="new"),
+        pytest.param([3], [3], ("7Gi", "2Gi"), id="already in Git"),
+    ],
+)
+def test_workload_in_git_cancels_no_other_masked_record(history, shop, in_git, later, expected):
+    assert mask_node("worker-3") == mask_node("worker-20")
+    for number in (3, 7, 20):
+        add_node(shop, f"worker-{number}")
+        shop.run(build_app(f"logs-worker-{number}"))
+    shop.record(write(WEB, DB, *(build_app(f"logs-worker-{number}") for number in in_git)))
+    history.commit(write(WEB, DB, *(build_app(f"logs-worker-{number}") for number in later)))
+    assert read_quota(history) == expected
 
 
 def test_custom_resource_with_the_name_of_a_node_counts_once_when_git_adopts_it(history, cluster):

@@ -165,6 +165,16 @@ def test_workload_is_told_if_its_further_pods_lose_room(history, rule, before, a
 
 
 @each_budget
+def test_advised_maximum_says_that_it_leaves_out_the_records(history, rule):
+    history.commit(BUDGETS[rule] | record(build_record()))
+    for maximum, advice in ((20, "16, and maybe fewer beside what the snapshot"), (16, "to 6")):
+        history.commit(write(build_app("web"), build_autoscaler("web", 1, maximum)))
+        assert advice in read_output(history, "check", f"--select={rule}")
+    history.commit(write(build_app("web"), build_autoscaler("web", 1, 6)))
+    assert check(history) == []
+
+
+@each_budget
 def test_growth_is_told_about_further_pods_of_a_neighbor_only_once(history, rule):
     scaled = write(build_app("web"), build_autoscaler("web", 1, 5))
     history.commit(BUDGETS[rule] | record(build_record()) | scaled)

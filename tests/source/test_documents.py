@@ -204,7 +204,7 @@ def test_preloading_does_not_change_the_documents(monkeypatch):
     text = "".join(f"---\nkind: Pod\n{body}\n" for body in bodies * 2) + "---\nkind: Service\n"
     expected = repr(parse(text))
     document._index_chunks.cache_clear()
-    monkeypatch.setattr(document, "PARALLEL_CHARACTERS_PER_KIB", 0)
+    monkeypatch.setattr(document, "MIN_PARALLEL_CHARACTERS", 0)
     with limit_jobs(2):
         document.preload_documents([text])
     assert repr(parse(text)) == expected

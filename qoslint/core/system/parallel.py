@@ -61,13 +61,6 @@ def has_worker_processes() -> bool:
     return sys.platform == "linux" and is_main_thread and (_JOBS.get() or 1) > 1
 
 
-def measure_peak_memory() -> int:
-    """Return the most resident memory that this process has had, in KiB on Linux."""
-    import resource  # Windows lacks it, and must get as far as its error message.
-
-    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-
-
 def map_in_processes(function: Callable[[_Item], _Result], items: Sequence[_Item]) -> list[_Result]:
     """Return the result for each item, in order, using forked processes if possible.
 
